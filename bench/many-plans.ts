@@ -141,7 +141,7 @@ function addPlan(template: Template, group: number, nodes: readonly Node[], wall
     latestVersion: NEW.replace('+', '-'),
     secrets: new Map([[secret.metadata.name, secret]]),
   })
-  if (!computed.ok) throw new Error(computed.error)
+  if (computed.is === 'Failed') throw new Error(computed.error)
   const { hash } = computed
   const selected = nodes.filter(
     ({ metadata }) => template.selects === 'all' || metadata.labels['pool'] === pool,
@@ -212,8 +212,8 @@ function reconciled(objects: Objects, wall: number): Objects {
     plans.set(name, { ...plan, [part]: Object.fromEntries(fields) })
   }
   for (const action of decide(worldOf(objects, wall)).steps.flatMap(({ actions }) => actions)) {
-    if (action.do === 'writeStatus') merge(action.plan.name, 'status', action.status)
-    if (action.do === 'annotatePlan')
+    if (action.is === 'writeStatus') merge(action.plan.name, 'status', action.status)
+    if (action.is === 'annotatePlan')
       merge(action.plan.name, 'metadata', {
         annotations: { [ANNOTATION_PLAN_STATE]: formatPlanState(action.state) },
       })
@@ -240,7 +240,7 @@ export function worldOf(objects: Objects, wall: number): ClusterState {
     staticPods: [],
     answers: answers(
       'secret',
-      secrets.map((value) => [nameOf(value), { at: NOW.mono, ok: true, value }]),
+      secrets.map((value) => [nameOf(value), { at: NOW.mono, is: 'Ok', value }]),
     ),
   })
 }

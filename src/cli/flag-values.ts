@@ -7,7 +7,7 @@ import type { ValueFlag } from './flag.ts'
 /** In milliseconds. */
 export function durationOf(flag: string, text: string): number {
   const parsed = parseDurationWithDays(text)
-  if (parsed.ok && parsed.ns > 0n) return durationToMs(parsed.ns)
+  if (parsed.is === 'Ok' && parsed.ns > 0n) return durationToMs(parsed.ns)
   throw invalidValue(flag, text, 'a positive duration, such as 30m', durationFix(text))
 }
 

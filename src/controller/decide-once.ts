@@ -45,11 +45,11 @@ const TIMEOUT_HINT =
 
 /** Returns the answer to a question that is not asked from an operator's machine. */
 function skippedAnswer(question: Question) {
-  if (question.kind === 'gate' && question.check.kind === 'prometheus')
-    return { ok: false, error: PROMETHEUS_SKIPPED } as const
+  if (question.kind === 'gate' && question.check.is === 'prometheus')
+    return { is: 'Failed', error: PROMETHEUS_SKIPPED } as const
   // A dry run is a write request, so it is skipped. If the API server refuses it, the Plan's status
   // says so.
-  return question.kind === 'dryRun' ? ({ ok: true, value: true } as const) : undefined
+  return question.kind === 'dryRun' ? ({ is: 'Ok', value: true } as const) : undefined
 }
 
 /**
@@ -60,7 +60,7 @@ const needsAddOns = ({ policies = [], plans, settings }: ClusterState): boolean 
   settings.workloads === 'Protect' ||
   policies.some(
     (view) =>
-      view.ok &&
+      view.is === 'Ok' &&
       (view.policy.spec.health.onDegraded === 'Stop' ||
         view.policy.spec.workloads === 'Protect' ||
         view.policy.spec.versionPath.stepThroughMinors),
@@ -68,7 +68,9 @@ const needsAddOns = ({ policies = [], plans, settings }: ClusterState): boolean 
   plans.some(({ plan }) => plan !== undefined && hasListedSteps(plan)) ||
   plans.some(
     (view) =>
-      view.plan !== undefined && view.state.ok && view.state.value?.health?.problems !== undefined,
+      view.plan !== undefined &&
+      view.state.is === 'Ok' &&
+      view.state.value?.health?.problems !== undefined,
   )
 
 /** With another image than the leader's, a node that has passed its checks would seem to repeat them. */
@@ -196,10 +198,10 @@ export async function decideOnce(
     const estimates = new Map<string, Fresh<unknown>>()
     const estimateIfRefused = async (question: Question): Promise<void> => {
       const answer = leaderCache.answers.get(questionKey(question))
-      if (question.kind !== 'workload' || answer?.ok !== false || answer.refused !== true) return
+      if (question.kind !== 'workload' || answer?.is !== 'Failed' || answer.refused !== true) return
       const value = await estimateWorkload(question.about).catch(() => undefined)
       if (value !== undefined)
-        estimates.set(questionKey(question), { at: process.clock.mono(), ok: true, value })
+        estimates.set(questionKey(question), { at: process.clock.mono(), is: 'Ok', value })
     }
     // Copies the answers, because a change to a Secret would remove one from the returned state.
     const readState = (): ClusterState =>

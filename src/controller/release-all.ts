@@ -247,7 +247,7 @@ async function releaseNode(
   { done, left, keptSlots, keptNodes, upgrading }: Report,
 ): Promise<void> {
   if (node?.record === undefined) return
-  if (!node.record.ok) {
+  if (node.record.is === 'Failed') {
     upgrading.add(node.name)
     keptNodes.add(node.name)
     left.push(
@@ -366,7 +366,7 @@ async function cleanUpPlan(
     await writeState({ [ANNOTATION_PLAN_STATE]: null, [ANNOTATION_HISTORY]: null })
     done.push(`Plan ${view.key}: annotation ${ANNOTATION_PLAN_STATE} removed`)
   }
-  const state = view.state.ok ? view.state.value : undefined
+  const state = view.state.is === 'Ok' ? view.state.value : undefined
   if (keepFailures && state?.adopt !== undefined) {
     // SUC may lead from now on. If Drover is reinstalled, it must check again which nodes SUC was
     // upgrading.

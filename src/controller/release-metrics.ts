@@ -15,7 +15,7 @@ export function releaseFiguresIn(cluster: ClusterState): readonly ReleaseFigures
   return cluster.plans.flatMap((view) => {
     if (view.namespace !== cluster.settings.namespace || view.plan === undefined) return []
     const { status } = view.plan
-    const { silentSince, channel, soak } = (view.state.ok && view.state.value) || {}
+    const { silentSince, channel, soak } = (view.state.is === 'Ok' && view.state.value) || {}
     const next = status.upcoming?.find(({ startsAt }) => startsAt !== undefined)
     const withdrawn = withdrawnVersion(status, channel)
     return {
@@ -43,7 +43,7 @@ function withdrawnVersion(
   return leadingHold?.reason === 'ReleaseWithdrawn' ? latestVersion : undefined
 }
 
-function soakFigure({ state }: Soak, version: string): ReleaseFigures['soak'] {
-  if (state === 'WaitingForNodes') return undefined
-  return { version: toReleaseForm(version), state: state === 'Failing' ? 'Qualified' : state }
+function soakFigure({ is }: Soak, version: string): ReleaseFigures['soak'] {
+  if (is === 'WaitingForNodes') return undefined
+  return { version: toReleaseForm(version), state: is === 'Failing' ? 'Qualified' : is }
 }

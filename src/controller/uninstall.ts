@@ -295,6 +295,6 @@ async function waitForUpgrades(
 }
 
 const isUpgrading = ({ record }: NodeView, namespace: string): boolean =>
-  record?.ok === true &&
+  record?.is === 'Ok' &&
   record.record.work?.startedAt !== undefined &&
   record.record.work.plan.startsWith(`${namespace}/`)

@@ -45,7 +45,7 @@ function cleanUpNodeOrOrphan(node: NodeView, reconcile: Reconcile): void {
   // The node's record was removed, but not its hook request.
   if (node.record === undefined && node.hook !== undefined)
     reconcile.step(node.name, [patchNode(node, recordOf(node))])
-  if (node.record?.ok !== true) return
+  if (node.record?.is !== 'Ok') return
   const { work } = node.record.record
   try {
     if (work === undefined) return cleanUpNode(node, reconcile)
@@ -182,7 +182,7 @@ function cleanUpJob(job: JobView, reconcile: Reconcile): void {
   const remove = (resourceVersion?: string) =>
     reconcile.step(`job ${job.uid}`, [
       {
-        do: 'deleteJob',
+        is: 'deleteJob',
         job: jobRef(job),
         ...(resourceVersion === undefined ? {} : { resourceVersion }),
       },
@@ -196,7 +196,7 @@ function cleanUpJob(job: JobView, reconcile: Reconcile): void {
     )
       return remove()
     if (job.ttlSeconds === undefined)
-      reconcile.step(`job ${job.uid}`, [{ do: 'expireJob', job: jobRef(job), ttlSeconds: ttl }], {
+      reconcile.step(`job ${job.uid}`, [{ is: 'expireJob', job: jobRef(job), ttlSeconds: ttl }], {
         // Until then, a returning SUC would take a complete Job for a successful upgrade.
         canWait: isNodeDone,
       })

@@ -10,8 +10,8 @@ import { pause } from './timers.ts'
  * answer.
  */
 export type WriteAnswer<T> =
-  | { readonly ok: true; readonly object: Stored<T> }
-  | { readonly ok: false; readonly status: number; readonly message: string }
+  | { readonly is: 'Ok'; readonly object: Stored<T> }
+  | { readonly is: 'Failed'; readonly status: number; readonly message: string }
 
 export interface PatchOptions {
   readonly subresource?: string
@@ -148,8 +148,8 @@ export function createComponentClient(
 
   async function write<T>(request: Request): Promise<WriteAnswer<T>> {
     const { status, body } = await send(request)
-    if (status < 300) return { ok: true, object: body as unknown as Stored<T> }
-    return { ok: false, status, message: messageIn(body) }
+    if (status < 300) return { is: 'Ok', object: body as unknown as Stored<T> }
+    return { is: 'Failed', status, message: messageIn(body) }
   }
 
   const client: ComponentClient = {
@@ -226,7 +226,7 @@ export function createComponentClient(
         { ...patch, metadata },
         options,
       )
-      if (answer.ok) return answer.object
+      if (answer.is === 'Ok') return answer.object
       if (answer.status === 404) return undefined
       throw new UnusableAnswer(answer.status, `${kind.kind} ${name}: ${answer.message}`)
     },

@@ -25,7 +25,7 @@ export function channelHeaders(clusterID: string, latestVersion: string): Record
  */
 export function checkChannelURL(url: string): string | undefined {
   const parsed = parseGoURL(url)
-  return parsed.ok ? undefined : parsed.error
+  return parsed.is === 'Ok' ? undefined : parsed.error
 }
 
 /** In responses of `drover channel`: the versions that have turned out to be bad, with commas. */
@@ -40,8 +40,8 @@ export const withdrawnBy = ({ status, headers }: OutsideResponse): readonly stri
 
 export type ChannelAnswer =
   /** `resolved` is the text as found, `version` has each `+` replaced by `-`. */
-  | { readonly ok: true; readonly resolved: string; readonly version: string }
-  | { readonly ok: false; readonly error: string }
+  | { readonly is: 'Ok'; readonly resolved: string; readonly version: string }
+  | { readonly is: 'Failed'; readonly error: string }
 
 /**
  * Returns the version that a response names. An HTML page, a redirect to a page that is not a
@@ -54,11 +54,11 @@ export function interpretAnswer(
   latestVersion = '',
 ): ChannelAnswer {
   const requested = parseGoURL(url)
-  if (!requested.ok) return requested
+  if (requested.is === 'Failed') return requested
   if (answer.status === 302)
     return fromLocation(url, requested.url, answer.headers['location'] ?? '', latestVersion)
   if (answer.status < 200 || answer.status > 399)
-    return { ok: false, error: `unexpected response: ${answer.statusLine}${causeIn(answer)}` }
+    return { is: 'Failed', error: `unexpected response: ${answer.statusLine}${causeIn(answer)}` }
   return fromPage(requested.url, answer)
 }
 
@@ -74,11 +74,11 @@ function fromLocation(
   location: string,
   latestVersion: string,
 ): ChannelAnswer {
-  if (location === '') return { ok: false, error: 'http: no Location header in response' }
+  if (location === '') return { is: 'Failed', error: 'http: no Location header in response' }
   const target = parseGoURL(location)
-  if (!target.ok) {
+  if (target.is === 'Failed') {
     return {
-      ok: false,
+      is: 'Failed',
       error:
         `Get ${goQuote(withoutPassword(url))}: ` +
         `failed to parse Location header ${goQuote(withoutPassword(location))}: ${target.error}`,
@@ -94,7 +94,7 @@ function fromLocation(
     : /^v?\d/.test(resolved) || !isOtherPage(path, location, requested)
   if (isTagName(resolved) && isRelease) return found(resolved)
   return {
-    ok: false,
+    is: 'Failed',
     error:
       `the channel redirects to ${goQuote(withoutPassword(location))}, ` +
       `but ${goQuote(resolved)} is not a version such as v1.33.4+rke2r1${hadKubernetes ? '' : ' or 1.2'}`,
@@ -107,7 +107,7 @@ function fromPage(requested: GoURL, answer: OutsideResponse): ChannelAnswer {
     const location = answer.headers['location']
     const target = location === undefined ? '' : ` to ${goQuote(withoutPassword(location))}`
     return {
-      ok: false,
+      is: 'Failed',
       error:
         `the channel responded with ${answer.statusLine}${target}; ` +
         'expected a 302 redirect to a version',
@@ -115,7 +115,7 @@ function fromPage(requested: GoURL, answer: OutsideResponse): ChannelAnswer {
   }
   if (isHTML(answer))
     return {
-      ok: false,
+      is: 'Failed',
       error:
         `the channel responded with ${answer.statusLine} and an HTML page; ` +
         'expected a 302 redirect to a version',
@@ -124,7 +124,7 @@ function fromPage(requested: GoURL, answer: OutsideResponse): ChannelAnswer {
   // Without a digit it is the name of a channel, such as `stable`, whose server has not redirected.
   if (isTagName(resolved) && /\d/.test(resolved)) return found(resolved)
   return {
-    ok: false,
+    is: 'Failed',
     error:
       `the channel responded with ${answer.statusLine} instead of a 302 redirect, ` +
       `and ${goQuote(resolved)} in its URL is not a version`,
@@ -132,7 +132,7 @@ function fromPage(requested: GoURL, answer: OutsideResponse): ChannelAnswer {
 }
 
 function found(resolved: string): ChannelAnswer {
-  return { ok: true, resolved, version: toTagForm(resolved) }
+  return { is: 'Ok', resolved, version: toTagForm(resolved) }
 }
 
 /** The version becomes a label's value and an image's tag. */

@@ -16,12 +16,12 @@ import {
 export function drainSelector(drain: DrainSpec): SelectorResult {
   const own =
     drain.podSelector === undefined
-      ? { ok: true as const, selector: EVERYTHING }
+      ? { is: 'Ok' as const, selector: EVERYTHING }
       : compileLabelSelector(drain.podSelector)
-  if (!own.ok) return own
+  if (own.is === 'Failed') return own
   const spared = makeRequirement(LABEL_CONTROLLER, '!', [])
-  return spared.ok
-    ? { ok: true, selector: addRequirements(own.selector, spared.requirement) }
+  return spared.is === 'Ok'
+    ? { is: 'Ok', selector: addRequirements(own.selector, spared.requirement) }
     : spared
 }
 
@@ -40,17 +40,17 @@ export function deletesLocalData(drain: DrainSpec): boolean {
 export function drainTimeoutMs(
   drain: DrainSpec,
 ):
-  | { readonly ok: true; readonly ms: number | undefined }
-  | { readonly ok: false; readonly error: string } {
+  | { readonly is: 'Ok'; readonly ms: number | undefined }
+  | { readonly is: 'Failed'; readonly error: string } {
   const { timeout } = drain
-  if (timeout === undefined) return { ok: true, ms: undefined }
+  if (timeout === undefined) return { is: 'Ok', ms: undefined }
   const text = String(timeout)
   const parsed = /^-?\d+$/.test(text)
-    ? { ok: true as const, ns: BigInt(text) }
+    ? { is: 'Ok' as const, ns: BigInt(text) }
     : parseDuration(text)
-  if (!parsed.ok) return { ok: false, error: `spec.drain.timeout: ${parsed.error}` }
-  if (parsed.ns < 0n) return { ok: false, error: 'spec.drain.timeout is negative' }
-  return { ok: true, ms: parsed.ns === 0n ? undefined : durationToMs(parsed.ns) }
+  if (parsed.is === 'Failed') return { is: 'Failed', error: `spec.drain.timeout: ${parsed.error}` }
+  if (parsed.ns < 0n) return { is: 'Failed', error: 'spec.drain.timeout is negative' }
+  return { is: 'Ok', ms: parsed.ns === 0n ? undefined : durationToMs(parsed.ns) }
 }
 
 /**

@@ -16,30 +16,30 @@ export interface GoURL {
 }
 
 export type GoURLResult =
-  | { readonly ok: true; readonly url: GoURL }
-  | { readonly ok: false; readonly error: string }
+  | { readonly is: 'Ok'; readonly url: GoURL }
+  | { readonly is: 'Failed'; readonly error: string }
 
 /** An error quotes the URL and parts of it, so it is that of the URL without its password. */
 export function parseGoURL(text: string): GoURLResult {
   const parsed = parseWhole(text)
   const masked = withoutPassword(text)
-  if (parsed.ok || masked === text) return parsed
+  if (parsed.is === 'Ok' || masked === text) return parsed
   const rest = parseWhole(masked)
   const error = `parse ${goQuote(masked)}: net/url: invalid userinfo; percent-encode the password`
-  return rest.ok ? { ok: false, error } : rest
+  return rest.is === 'Ok' ? { is: 'Failed', error } : rest
 }
 
 function parseWhole(text: string): GoURLResult {
   const [withoutFragment, fragment = ''] = cut(text, '#')
   const parsed = parseParts(withoutFragment)
   if (typeof parsed === 'string')
-    return { ok: false, error: `parse ${goQuote(withoutFragment)}: ${parsed}` }
+    return { is: 'Failed', error: `parse ${goQuote(withoutFragment)}: ${parsed}` }
   const bad = hasControlCharacter(fragment)
     ? 'net/url: invalid control character in URL'
     : badEscape(fragment)
   return bad === undefined
-    ? { ok: true, url: parsed }
-    : { ok: false, error: `parse ${goQuote(text)}: ${bad}` }
+    ? { is: 'Ok', url: parsed }
+    : { is: 'Failed', error: `parse ${goQuote(text)}: ${bad}` }
 }
 
 /** Returns the URL, or what is wrong with it. */

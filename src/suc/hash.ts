@@ -73,12 +73,12 @@ export interface HashInput {
 
 export type HashResult =
   | {
-      readonly ok: true
+      readonly is: 'Ok'
       readonly hash: string
       readonly digestParts: readonly string[]
       readonly secretHashes: readonly string[]
     }
-  | { readonly ok: false; readonly error: string }
+  | { readonly is: 'Failed'; readonly error: string }
 
 /**
  * SHA-224 of version, service account, digest values and Secret hashes, joined without separators.
@@ -87,13 +87,13 @@ export type HashResult =
  */
 export function latestHash({ plan, latestVersion, secrets }: HashInput): HashResult {
   if (plan.status.conditions.find(({ type }) => type === 'LatestResolved')?.reason === 'Error') {
-    return { ok: true, hash: plan.status.latestHash, digestParts: [], secretHashes: [] }
+    return { is: 'Ok', hash: plan.status.latestHash, digestParts: [], secretHashes: [] }
   }
   const parts = partsOf(plan, latestVersion)
   // Without the digest the hash would change, and finished nodes would be upgraded again.
   if (parts === undefined)
     return {
-      ok: false,
+      is: 'Failed',
       error:
         "cannot compute the Plan's hash: " +
         `the fields listed in annotation ${ANNOTATION_DIGEST} are not available`,
@@ -102,13 +102,13 @@ export function latestHash({ plan, latestVersion, secrets }: HashInput): HashRes
   for (const { name, ignoreUpdates } of plan.spec.secrets ?? []) {
     if (ignoreUpdates) continue
     const secret = secrets.get(name)
-    if (secret === undefined) return { ok: false, error: `secrets "${name}" not found` }
+    if (secret === undefined) return { is: 'Failed', error: `secrets "${name}" not found` }
     secretHashes.push(secretHash(secret))
   }
   const hash = createHash('sha224')
   for (const text of [latestVersion, plan.spec.serviceAccountName ?? '', ...parts, ...secretHashes])
     hash.update(text, 'utf8')
-  return { ok: true, hash: hash.digest('hex'), digestParts: parts, secretHashes }
+  return { is: 'Ok', hash: hash.digest('hex'), digestParts: parts, secretHashes }
 }
 
 /** Returns undefined for a Plan that has the annotation but was not decoded by decodePlan. */

@@ -49,7 +49,7 @@ export function jobDeadlineSeconds(plan: Plan, settings: JobSettings): number | 
  */
 export function jobTtlSeconds(plan: Plan, settings: JobSettings): number {
   const delay = parseDuration(plan.spec.postCompleteDelay ?? '')
-  if (!delay.ok) return settings.ttlSecondsAfterFinish
+  if (delay.is === 'Failed') return settings.ttlSecondsAfterFinish
   const atLeast = delay.ns + 60n * SECOND_NS
   return atLeast > BigInt(settings.ttlSecondsAfterFinish) * SECOND_NS
     ? Number(atLeast / SECOND_NS)

@@ -25,7 +25,7 @@ export function specFaults(spec: Partial<PlanSpec>): readonly Fault[] {
   return [
     ...drainFaults(spec.drain ?? {}),
     ...(spec.window === undefined ? [] : windowFaults(spec.window)),
-    ...(delay.ok && delay.ns < 0n
+    ...(delay.is === 'Ok' && delay.ns < 0n
       ? [{ path: ['spec', 'postCompleteDelay'], message: 'spec.postCompleteDelay is negative' }]
       : []),
   ]
@@ -39,7 +39,7 @@ function drainFaults(drain: DrainSpec): readonly Fault[] {
       message: 'spec.drain cannot specify both deleteEmptydirData and deleteLocalData',
     })
   const selector = compileLabelSelector(drain.podSelector)
-  if (!selector.ok)
+  if (selector.is === 'Failed')
     for (const fault of selectorFaults(['spec', 'drain', 'podSelector'], drain.podSelector))
       faults.push({ ...fault, message: selector.error })
   return faults
@@ -47,10 +47,10 @@ function drainFaults(drain: DrainSpec): readonly Fault[] {
 
 /** Checks each field in a window whose other fields are valid. */
 function windowFaults(window: TimeWindowSpec): readonly Fault[] {
-  if (parseWindow(window).ok) return []
+  if (parseWindow(window).is === 'Ok') return []
   return (['days', 'timeZone', 'startTime', 'endTime'] as const).flatMap((field) => {
     const parsed = parseWindow({ startTime: '0', endTime: '0', [field]: window[field] })
-    if (parsed.ok) return []
+    if (parsed.is === 'Ok') return []
     const fix = windowFix(field, window[field] ?? '')
     return [{ path: ['spec', 'window', field], message: parsed.error, fix }]
   })

@@ -34,8 +34,8 @@ export interface Window {
 }
 
 export type WindowResult =
-  | { readonly ok: true; readonly window: Window }
-  | { readonly ok: false; readonly error: string }
+  | { readonly is: 'Ok'; readonly window: Window }
+  | { readonly is: 'Failed'; readonly error: string }
 
 const DAY_MS = 86_400_000
 
@@ -49,14 +49,14 @@ export function parseWindow(spec: TimeWindowSpec): WindowResult {
   const days = parseDays(spec.days ?? [])
   if (typeof days === 'string') return invalid(days)
   const zone = loadZone(spec.timeZone ?? '')
-  if (!zone.ok) return invalid(zone.error)
+  if (zone.is === 'Failed') return invalid(zone.error)
   const start = parseTimeOfDay(spec.startTime ?? '')
   if (start === undefined) return invalid(`Invalid time format: ${spec.startTime ?? ''}`)
   const end = parseTimeOfDay(spec.endTime ?? '')
   if (end === undefined) return invalid(`Invalid time format: ${spec.endTime ?? ''}`)
   const wraps = start.second > end.second || (start.second === end.second && start.ns > end.ns)
   return {
-    ok: true,
+    is: 'Ok',
     window: { days, start: start.second, end: end.second, wraps, zone: zone.zone },
   }
 }
@@ -126,7 +126,7 @@ export function closing(window: Window, fromMs: number): number | undefined {
 export function overnightWarning(spec: TimeWindowSpec): string | undefined {
   const parsed = parseWindow(spec)
   if (
-    !parsed.ok ||
+    parsed.is === 'Failed' ||
     !parsed.window.wraps ||
     parsed.window.days.size === 0 ||
     parsed.window.days.size === WEEKDAYS.length
@@ -142,7 +142,7 @@ export function overnightWarning(spec: TimeWindowSpec): string | undefined {
 }
 
 function invalid(cause: string): WindowResult {
-  return { ok: false, error: `spec.window is invalid, ${cause}` }
+  return { is: 'Failed', error: `spec.window is invalid, ${cause}` }
 }
 
 /**

@@ -6,17 +6,17 @@ import { bounded } from '../base/plain-text.ts'
 export const MAX_LIST_BYTES = 1024 * 1024
 
 export type ImageListFile =
-  | { readonly ok: true; readonly images: readonly string[] }
-  | { readonly ok: false; readonly line?: number; readonly error: string }
+  | { readonly is: 'Ok'; readonly images: readonly string[] }
+  | { readonly is: 'Failed'; readonly line?: number; readonly error: string }
 
 const EXPECTED = 'pass the text file with one image on each line, such as k3s-images.txt'
 
 /** Accepts any line ending, blank lines, comments, and spaces around a name. */
 export function parseImageListFile(bytes: Uint8Array): ImageListFile {
   if (bytes.length > MAX_LIST_BYTES)
-    return { ok: false, error: `the file is larger than 1 MiB; ${EXPECTED}` }
+    return { is: 'Failed', error: `the file is larger than 1 MiB; ${EXPECTED}` }
   const text = decodeText(bytes)
-  if (text.includes('\0')) return { ok: false, error: `the file is not text; ${EXPECTED}` }
+  if (text.includes('\0')) return { is: 'Failed', error: `the file is not text; ${EXPECTED}` }
   const images: string[] = []
   for (const [index, line] of text.split(/\r\n|\r|\n/).entries()) {
     // `trim` also removes the byte order marks of files that were joined.
@@ -24,9 +24,11 @@ export function parseImageListFile(bytes: Uint8Array): ImageListFile {
     if (image === '') continue
     if (!isPinnedImage(image)) {
       const error = `${JSON.stringify(bounded(image, 100))} is not an image with a tag; ${EXPECTED}`
-      return { ok: false, line: index + 1, error }
+      return { is: 'Failed', line: index + 1, error }
     }
     images.push(image)
   }
-  return images.length > 0 ? { ok: true, images } : { ok: false, error: 'the file lists no image' }
+  return images.length > 0
+    ? { is: 'Ok', images }
+    : { is: 'Failed', error: 'the file lists no image' }
 }

@@ -48,15 +48,15 @@ function readerOf(stored: StoredAnnotation): Reader {
   const readers: Record<StoredAnnotation['kind'], Reader> = {
     Node(text) {
       const parsed = parseRecord(text, stored.uid)
-      return parsed?.ok ? parsed.record : undefined
+      return parsed?.is === 'Ok' ? parsed.record : undefined
     },
     Plan(text) {
       const parsed = parsePlanState(text)
-      return parsed.ok ? parsed.value : undefined
+      return parsed.is === 'Ok' ? parsed.value : undefined
     },
     History(text) {
       const parsed = storedHistoryOf(planWith(stored, text))
-      return parsed.ok ? parsed.history : undefined
+      return parsed.is === 'Ok' ? parsed.history : undefined
     },
     Restart: (text) => restartRequestOf(planWith(stored, text)),
   }

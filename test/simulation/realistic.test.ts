@@ -39,11 +39,11 @@ test('Plans and policies decode, and names stay unique and are valid as labels',
     for (const plan of plans)
       expect([seed, decodePlan(JSON.parse(JSON.stringify(plan)) as Json)]).toMatchObject([
         seed,
-        { ok: true },
+        { is: 'Ok' },
       ])
     for (const policy of policies) {
       const view = decodePolicy(policy as unknown as Json)
-      expect([seed, view?.ok === true ? faultsOf(view.policy) : view]).toEqual([seed, []])
+      expect([seed, view?.is === 'Ok' ? faultsOf(view.policy) : view]).toEqual([seed, []])
     }
     expect(new Set(machines.map(({ name }) => name)).size).toBe(machines.length)
     for (const { name } of [...machines, ...plans.map(({ metadata }) => metadata)])

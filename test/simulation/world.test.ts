@@ -20,10 +20,10 @@ describe('makeScenario', () => {
       const { plans, policies, env } = makeScenario(seed)
       for (const policy of policies) {
         const view = decodePolicy(policy as unknown as Json)
-        expect(view?.ok === true ? faultsOf(view.policy) : view).toEqual([])
+        expect(view?.is === 'Ok' ? faultsOf(view.policy) : view).toEqual([])
       }
       for (const plan of plans)
-        expect(decodePlan(plan as unknown as Json)).toMatchObject({ ok: true })
+        expect(decodePlan(plan as unknown as Json)).toMatchObject({ is: 'Ok' })
       expect(parseSettings(env, []).warnings).toEqual([])
     }
   })
@@ -42,7 +42,7 @@ describe('makeScenario', () => {
         expect([seed, action, decodePolicy(edited)]).toEqual([
           seed,
           action,
-          expect.objectContaining({ ok: true }),
+          expect.objectContaining({ is: 'Ok' }),
         ])
       }
     }

@@ -193,5 +193,5 @@ function delayIn(line: string): number {
 
 function secondsOf(duration: string): number | undefined {
   const parsed = parseDuration(duration)
-  return parsed.ok ? durationToMs(parsed.ns) / 1000 : undefined
+  return parsed.is === 'Ok' ? durationToMs(parsed.ns) / 1000 : undefined
 }

@@ -17,9 +17,9 @@ import {
 } from './status.ts'
 
 export type DecodedPlan =
-  | { readonly ok: true; readonly plan: Plan }
+  | { readonly is: 'Ok'; readonly plan: Plan }
   | {
-      readonly ok: false
+      readonly is: 'Failed'
       readonly name: string
       readonly namespace: string
       readonly error: string
@@ -40,7 +40,7 @@ const planSchema = z.object({
 export function decodePlan(raw: Json): DecodedPlan {
   const result = planSchema.safeParse(raw)
   if (!result.success)
-    return { ok: false, ...nameOf(raw), error: describeValidationError(result.error) }
+    return { is: 'Failed', ...nameOf(raw), error: describeValidationError(result.error) }
   const { metadata, spec, status } = result.data
   const plan: Plan = {
     metadata: toMetadata(metadata),
@@ -51,7 +51,7 @@ export function decodePlan(raw: Json): DecodedPlan {
   }
   const wantsDigest = (plan.metadata.annotations[ANNOTATION_DIGEST] ?? '') !== ''
   return {
-    ok: true,
+    is: 'Ok',
     plan: wantsDigest
       ? { ...plan, encoded: encode(raw as JsonObject, compact(spec as Json)) }
       : plan,

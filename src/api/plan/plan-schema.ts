@@ -59,7 +59,7 @@ export const element = <T extends z.ZodRawShape>(shape: T) => {
 
 const duration = text.transform((value, context) => {
   const parsed = parseDuration(value)
-  if (parsed.ok) return formatDuration(parsed.ns)
+  if (parsed.is === 'Ok') return formatDuration(parsed.ns)
   context.issues.push({ code: 'custom', message: parsed.error, input: value })
   return z.NEVER
 })
@@ -69,7 +69,7 @@ const quantity = z
   .nullish()
   .transform((value, context) => {
     const canonical = canonicalQuantity(value ?? '0')
-    if (canonical.ok) return canonical.text
+    if (canonical.is === 'Ok') return canonical.text
     context.issues.push({ code: 'custom', message: canonical.error, input: value })
     return z.NEVER
   })

@@ -56,5 +56,5 @@ export type PayloadResult = Readonly<z.infer<typeof schema>>
 export function parsePayloadResult(text: string): PayloadResult | undefined {
   if (!text.startsWith('{"drover":')) return undefined
   const parsed = parseStoredJson(text, schema)
-  return parsed.ok ? parsed.value : undefined
+  return parsed.is === 'Ok' ? parsed.value : undefined
 }

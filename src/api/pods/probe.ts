@@ -31,7 +31,7 @@ export type ProbeResult = Readonly<z.infer<typeof result>>
 /** @param text the container's termination message */
 export function parseProbeResult(text: string): ProbeResult | undefined {
   const parsed = parseStoredJson(text, result)
-  return parsed.ok ? parsed.value : undefined
+  return parsed.is === 'Ok' ? parsed.value : undefined
 }
 
 /** A later release may have stored other checks. */

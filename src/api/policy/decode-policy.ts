@@ -71,13 +71,13 @@ export function decodePolicy(raw: Json): PolicyView | undefined {
   const result = POLICY_SPEC.read.safeParse(rawSpec ?? {})
   if (result.success)
     return {
-      ok: true,
+      is: 'Ok',
       policy: { metadata: known, spec: result.data, writtenFields: fieldsOf(rawSpec) },
       status,
       ...testRequestSchema.safeParse(rawMetadata).data,
     }
   return {
-    ok: false,
+    is: 'Failed',
     metadata: known,
     status,
     error: describeValidationError(result.error, 'spec'),

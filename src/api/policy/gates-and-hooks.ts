@@ -12,7 +12,7 @@ const operator = f.choice([...COMPARISONS, 'in', 'notIn', 'exists', 'absent'])
 export type GateOperator = f.TypeOf<typeof operator>
 
 const shortText = f.notEmpty(f.textWithin({ maxLength: 253 }))
-const invalid = (error: string) => ({ ok: false, error }) as const
+const invalid = (error: string) => ({ is: 'Failed', error }) as const
 
 const path = f.parsed(f.textWithin({ maxLength: 512 }), parseJsonPath, 'JSONPath')
 
@@ -64,9 +64,9 @@ const expectation = f.object(
 )
 
 export type Expectation =
-  | ({ readonly kind: 'condition' } & f.TypeOf<typeof condition>)
+  | ({ readonly is: 'condition' } & f.TypeOf<typeof condition>)
   | {
-      readonly kind: 'path'
+      readonly is: 'path'
       readonly path: JsonPath
       readonly operator: GateOperator
       /**
@@ -97,14 +97,14 @@ function toExpectation(fields: f.TypeOf<typeof expectation>): f.DecodeResult<Exp
   const found =
     wanted === undefined
       ? {
-          kind: 'path',
+          is: 'path',
           path: field,
           operator: compare,
           values: values ?? (value === undefined ? [] : [value]),
         }
-      : { kind: 'condition', ...wanted }
+      : { is: 'condition', ...wanted }
   // The first two checks guarantee either a condition, or a path with an operator.
-  return { ok: true, value: found as Expectation }
+  return { is: 'Ok', value: found as Expectation }
 }
 
 const matching = (pattern: RegExp, maxLength: number, error: string) =>
@@ -184,7 +184,7 @@ function readURL(value: string): f.DecodeResult<string> {
     return invalid(
       'must not contain a query string or fragment; put the PromQL expression in the query field',
     )
-  return { ok: true, value: value.replace(/\/+$/, '') }
+  return { is: 'Ok', value: value.replace(/\/+$/, '') }
 }
 const url = f.parsed(f.textWithin({ pattern: '^https?://', maxLength: 2048 }), readURL, 'URL')
 
@@ -265,9 +265,9 @@ const podsAbsentFields = f.object(
   },
 )
 
-/** The field `kind` distinguishes the checks. */
+/** The field `is` distinguishes the checks. */
 const tagged = <const K extends string, T>(kind: K, fields: f.FieldKind<T>) =>
-  f.mapped(fields, (value) => ({ kind, ...value }))
+  f.mapped(fields, (value) => ({ is: kind, ...value }))
 const objectCheck = tagged('object', objectFields)
 const prometheusCheck = tagged('prometheus', prometheusFields)
 const podsAbsentCheck = tagged('podsAbsent', podsAbsentFields)
@@ -351,7 +351,7 @@ export type ObjectCheck = f.TypeOf<typeof objectCheck>
 export type PrometheusCheck = f.TypeOf<typeof prometheusCheck>
 export type PodsAbsentCheck = f.TypeOf<typeof podsAbsentCheck>
 export type GateCheck = ObjectCheck | PrometheusCheck | PodsAbsentCheck
-export type GateSpec = Omit<GateFields, GateCheck['kind']> & { readonly check: GateCheck }
+export type GateSpec = Omit<GateFields, GateCheck['is']> & { readonly check: GateCheck }
 
 const toGate = ({ object, prometheus, podsAbsent, ...rest }: GateFields): GateSpec => ({
   ...rest,
@@ -369,7 +369,7 @@ function readAnnotation(value: string): f.DecodeResult<string> {
     return invalid(`${JSON.stringify(value)} must have a prefix, as in example.com/ready`)
   if (/(^|\.)(drover\.io|cattle\.io|kubernetes\.io|k8s\.io)$/.test(prefix))
     return invalid(`${JSON.stringify(value)} must not use the reserved prefix ${prefix}`)
-  return { ok: true, value }
+  return { is: 'Ok', value }
 }
 
 const annotation = f.parsed(f.textWithin({ maxLength: 317 }), readAnnotation, 'annotation key')

@@ -38,11 +38,11 @@ export type NotifyFormat = (typeof NOTIFY_FORMATS)[number]
  * A URL from a Secret is never shown.
  */
 export type Destination =
-  | { readonly kind: 'url'; readonly url: string }
-  | { readonly kind: 'secret'; readonly name: string; readonly key: string }
+  | { readonly is: 'url'; readonly url: string }
+  | { readonly is: 'secret'; readonly name: string; readonly key: string }
 
 export const destinationName = (to: Destination): string =>
-  to.kind === 'url' ? `url ${to.url}` : `secret ${to.name} ${to.key}`
+  to.is === 'url' ? `url ${to.url}` : `secret ${to.name} ${to.key}`
 
 /** Identifies a webhook in the leader's memory. It may contain the URL, so it is never shown. */
 export const webhookKey = (policyUID: string, to: Destination): string =>
@@ -53,9 +53,9 @@ export const failingWebhookType = (index: number): string => `Webhook${index}Fai
 
 /** How one attempt to send a notification ended. `why` never contains the URL. */
 export type PostResult =
-  | { readonly kind: 'sent' }
+  | { readonly is: 'sent' }
   | {
-      readonly kind: 'refused' | 'failed'
+      readonly is: 'refused' | 'failed'
       readonly why: string
       readonly afterMs?: number | undefined
     }
@@ -129,7 +129,7 @@ const toNotify = ({
   format,
   events,
 }: f.TypeOf<typeof webhook>): NotifySpec => ({
-  to: secret === undefined ? { kind: 'url', url: inline } : { kind: 'secret', ...secret },
+  to: secret === undefined ? { is: 'url', url: inline } : { is: 'secret', ...secret },
   format,
   events: ALL_EVENTS.filter((event) => events.length === 0 || events.includes(event)),
 })

@@ -72,8 +72,8 @@ interface Rule<T> {
 }
 
 export type DecodeResult<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly error: string }
+  | { readonly is: 'Ok'; readonly value: T }
+  | { readonly is: 'Failed'; readonly error: string }
 
 const defineKind =
   <T>(
@@ -107,7 +107,7 @@ export function parsed<I, T>(
   const { kind, schema, read, fields } = from()
   const decoder = read.transform((value, context) => {
     const result = parse(value)
-    if (result.ok) return result.value
+    if (result.is === 'Ok') return result.value
     context.issues.push({ code: 'custom', message: result.error, input: value })
     return z.NEVER
   })
@@ -115,14 +115,14 @@ export function parsed<I, T>(
 }
 
 export const mapped = <I, T>(from: FieldKind<I>, to: (value: I) => T): FieldKind<T> =>
-  parsed(from, (value) => ({ ok: true, value: to(value) }))
+  parsed(from, (value) => ({ is: 'Ok', value: to(value) }))
 
 export const checked = <T>(
   kind: FieldKind<T>,
   isValid: (value: T) => boolean,
   error: string,
 ): FieldKind<T> =>
-  parsed(kind, (value) => (isValid(value) ? { ok: true, value } : { ok: false, error }))
+  parsed(kind, (value) => (isValid(value) ? { is: 'Ok', value } : { is: 'Failed', error }))
 
 export const flag = defineKind(
   'boolean',
@@ -179,11 +179,11 @@ export const GO_DURATION = '^([0-9]+(\\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$'
 export const DURATION = GO_DURATION.replace('|h)', '|h|d)')
 export function readDuration(value: string, parse = parseDurationWithDays): DecodeResult<number> {
   const result = parse(value)
-  if (!result.ok)
-    return { ok: false, error: `${result.error}; use a duration such as 90s, 15m or 1h30m` }
+  if (result.is === 'Failed')
+    return { is: 'Failed', error: `${result.error}; use a duration such as 90s, 15m or 1h30m` }
   return result.ns < 0n
-    ? { ok: false, error: 'must not be negative' }
-    : { ok: true, value: Number(result.ns / 1_000_000n) }
+    ? { is: 'Failed', error: 'must not be negative' }
+    : { is: 'Ok', value: Number(result.ns / 1_000_000n) }
 }
 export const duration = parsed(textWithin({ pattern: DURATION }), readDuration, 'duration')
 /** For a field in a CEL rule, which the API server evaluates with Go's parser. */

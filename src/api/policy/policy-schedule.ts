@@ -26,9 +26,9 @@ export const window = f.withRequiredOrder(
 function readInstant(value: string): f.DecodeResult<number> {
   const time = Date.parse(value)
   const complete = /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}(:\d{2}(\.\d+)?)?(Z|[+-]\d{2}:\d{2})$/.test(value)
-  if (complete && !Number.isNaN(time)) return { ok: true, value: time }
+  if (complete && !Number.isNaN(time)) return { is: 'Ok', value: time }
   return {
-    ok: false,
+    is: 'Failed',
     error: `must be an RFC 3339 time such as 2026-12-18T00:00:00Z, got ${JSON.stringify(value)}`,
   }
 }
@@ -58,9 +58,11 @@ export const exclusion = f.object(
 
 /** Returns undefined for `Auto`. */
 function readLead(value: string): f.DecodeResult<number | undefined> {
-  if (value === 'Auto') return { ok: true, value: undefined }
+  if (value === 'Auto') return { is: 'Ok', value: undefined }
   const result = f.readDuration(value)
-  return result.ok ? result : { ok: false, error: `must be Auto or a duration: ${result.error}` }
+  return result.is === 'Ok'
+    ? result
+    : { is: 'Failed', error: `must be Auto or a duration: ${result.error}` }
 }
 export const lead = f.parsed(
   f.textWithin({ pattern: `^Auto$|${f.DURATION}` }),

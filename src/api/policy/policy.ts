@@ -62,12 +62,12 @@ function readVersionChange(
     more.length > 0
   )
     return {
-      ok: false,
+      is: 'Failed',
       error:
         'must be two versions in the form FROM>TO, such as ' +
         `v1.33.4+rke2r1>v1.32.9+rke2r1, got ${JSON.stringify(value)}`,
     }
-  return { ok: true, value: { from, to } }
+  return { is: 'Ok', value: { from, to } }
 }
 
 const versionPath = f.group({
@@ -482,14 +482,14 @@ export interface PolicyCondition {
  */
 export type PolicyView =
   | {
-      readonly ok: true
+      readonly is: 'Ok'
       readonly policy: RolloutPolicy
       readonly status: PolicyStatus
       /** The value of the annotation that requests a test notification. */
       readonly testRequest?: string
     }
   | {
-      readonly ok: false
+      readonly is: 'Failed'
       readonly metadata: PolicyMetadata
       readonly status: PolicyStatus
       /** Names the invalid field. */

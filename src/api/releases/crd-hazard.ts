@@ -21,9 +21,9 @@ export const ANNOTATION_UNMANAGED = 'helmcharts.helm.cattle.io/unmanaged'
 export const ANNOTATION_RESOURCE_POLICY = 'helm.sh/resource-policy'
 
 export type CrdObjects =
-  | { readonly state: 'None' }
-  | { readonly state: 'Exist'; readonly example: string }
-  | { readonly state: 'Unreadable'; readonly why: string }
+  | { readonly is: 'None' }
+  | { readonly is: 'Exist'; readonly example: string }
+  | { readonly is: 'Unreadable'; readonly why: string }
 
 export interface InstalledCrd {
   readonly name: string
@@ -34,7 +34,7 @@ export interface InstalledCrd {
   readonly objects: CrdObjects
 }
 
-export const hasObjects = ({ objects }: InstalledCrd): boolean => objects.state === 'Exist'
+export const hasObjects = ({ objects }: InstalledCrd): boolean => objects.is === 'Exist'
 
 /**
  * `Installing` also covers a chart that cannot be rendered, whose container restarts up to 1,000
@@ -63,7 +63,7 @@ export function afterReleases(
   for (const [name, set] of releases.flatMap((release) => [
     ...crdsOfRelease(chart.name, release),
   ])) {
-    const added = { name, kind: name, isKept: false, objects: { state: 'None' } } as const
+    const added = { name, kind: name, isKept: false, objects: { is: 'None' } } as const
     const before = crds.get(name) ?? { ...added, storedVersions: [] }
     // The release is installed only after any version that it lacks is gone.
     const kept = before.storedVersions.filter((version) => hasVersion(set, version))
@@ -78,39 +78,39 @@ export interface RejectedCrd extends InstalledCrd {
 }
 
 export type CrdHazard =
-  | { readonly kind: 'None' }
+  | { readonly is: 'None' }
   /** The chart fails, and the next attempt of its Job uninstalls it. */
   | {
-      readonly kind: 'Reinstalls'
+      readonly is: 'Reinstalls'
       readonly rejected: readonly RejectedCrd[]
       readonly lost: readonly InstalledCrd[]
     }
   /** The release has failed already, so the next Job uninstalls it. */
-  | { readonly kind: 'ReinstallsFailed'; readonly lost: readonly InstalledCrd[] }
+  | { readonly is: 'ReinstallsFailed'; readonly lost: readonly InstalledCrd[] }
   /** The chart fails, and stays failed. */
-  | { readonly kind: 'Fails'; readonly rejected: readonly RejectedCrd[] }
-  | { readonly kind: 'Removes'; readonly lost: readonly InstalledCrd[] }
+  | { readonly is: 'Fails'; readonly rejected: readonly RejectedCrd[] }
+  | { readonly is: 'Removes'; readonly lost: readonly InstalledCrd[] }
   /** The chart is left as it is, although the newer one would do no harm. */
-  | { readonly kind: 'StaysUnmanaged' }
-  | { readonly kind: 'Unreadable'; readonly why: string }
+  | { readonly is: 'StaysUnmanaged' }
+  | { readonly is: 'Unreadable'; readonly why: string }
 
-const NONE: CrdHazard = { kind: 'None' }
+const NONE: CrdHazard = { is: 'None' }
 
 export function crdHazardOf(change: ChartChange, installed: InstalledChart): CrdHazard {
   if (change.source === 'FailedRelease') return hazardOfFailedRelease(change, installed)
   const hazard = hazardOfApplying(change, installed)
   if (installed.state !== 'Unmanaged') return hazard
-  return hazard.kind === 'None' && !isStepBack(change) ? { kind: 'StaysUnmanaged' } : NONE
+  return hazard.is === 'None' && !isStepBack(change) ? { is: 'StaysUnmanaged' } : NONE
 }
 
 const usedCrds = ({ crds }: InstalledChart): InstalledCrd[] =>
-  crds.filter(({ objects }) => objects.state !== 'None')
+  crds.filter(({ objects }) => objects.is !== 'None')
 
 function hazardOfFailedRelease(change: ChartChange, installed: InstalledChart): CrdHazard {
   const lost = usedCrds(installed)
   const reinstalls =
     installed.state !== 'Unmanaged' && failurePolicyOf(change, installed) === 'reinstall'
-  return reinstalls && lost.length > 0 ? { kind: 'ReinstallsFailed', lost } : NONE
+  return reinstalls && lost.length > 0 ? { is: 'ReinstallsFailed', lost } : NONE
 }
 
 function hazardOfApplying(change: ChartChange, installed: InstalledChart): CrdHazard {
@@ -118,10 +118,10 @@ function hazardOfApplying(change: ChartChange, installed: InstalledChart): CrdHa
   const rejected = installed.crds.flatMap((crd) => rejectionOf(crd, change, installed) ?? [])
   if (rejected.length === 0) {
     const lost = used.filter(({ name, isKept }) => !isKept && !change.after.has(name))
-    return lost.length === 0 ? NONE : { kind: 'Removes', lost }
+    return lost.length === 0 ? NONE : { is: 'Removes', lost }
   }
-  if (failurePolicyOf(change, installed) !== 'reinstall') return { kind: 'Fails', rejected }
-  return used.length === 0 ? NONE : { kind: 'Reinstalls', rejected, lost: used }
+  if (failurePolicyOf(change, installed) !== 'reinstall') return { is: 'Fails', rejected }
+  return used.length === 0 ? NONE : { is: 'Reinstalls', rejected, lost: used }
 }
 
 function rejectionOf(

@@ -30,7 +30,7 @@ export function crdReport(
   kubectl = 'kubectl',
 ): CrdReport | undefined {
   const chart = `chart ${change.chart.name} of ${change.to.text}`
-  switch (hazard.kind) {
+  switch (hazard.is) {
     case 'None':
       return undefined
     case 'Reinstalls':
@@ -90,10 +90,10 @@ const lackText = ([first]: readonly RejectedCrd[]): string =>
 
 function lossText(lost: readonly InstalledCrd[]): string {
   const found = lost.flatMap(({ kind, objects }) =>
-    objects.state === 'Exist' ? `${kind} (such as ${objects.example})` : [],
+    objects.is === 'Exist' ? `${kind} (such as ${objects.example})` : [],
   )
   if (found.length > 0) return `delete every ${upToFive(found)}`
-  const [why] = lost.flatMap(({ objects }) => (objects.state === 'Unreadable' ? objects.why : []))
+  const [why] = lost.flatMap(({ objects }) => (objects.is === 'Unreadable' ? objects.why : []))
   return `delete any ${upToFive(lost.map(({ kind }) => kind))}, which cannot be listed: ${why}`
 }
 
@@ -119,7 +119,7 @@ function remedyForRejection(
       fix: 'Migrate these CRDs to their current storage version. If an object is rejected as incomplete, apply its manifest again in that version first.',
       commands: rejected.map((crd) => migration(crd, kubectl)),
     }
-  if (rejected.every(({ objects }) => objects.state === 'None'))
+  if (rejected.every(({ objects }) => objects.is === 'None'))
     return {
       fix: 'Right before the upgrade, delete the outdated CRDs, which have no objects now. The new chart creates them again.',
       commands: [shellCommand(kubectl, ['delete', 'crd', ...namesOf(rejected)])],
@@ -153,7 +153,7 @@ function migration({ name, storage, objects }: InstalledCrd, kubectl: string): s
     '--type': 'merge',
     '-p': JSON.stringify({ status: { storedVersions: [storage] } }),
   })
-  if (objects.state === 'None') return patch
+  if (objects.is === 'None') return patch
   const read = shellCommand(kubectl, ['get', name], { '-A': true, '-o': 'json' })
   const write = shellCommand(kubectl, ['replace'], { '-f': '-' })
   return `${read} | ${write} && ${patch}`

@@ -5,7 +5,7 @@ import { compareVersions, minorName, releaseWith, type Version } from './version
 
 export type EtcdRisk = KnownRisk<OldEtcd>
 
-const ETCD_RISKS = KNOWN_RISKS.filter((risk): risk is EtcdRisk => risk.condition.kind === 'OldEtcd')
+const ETCD_RISKS = KNOWN_RISKS.filter((risk): risk is EtcdRisk => risk.condition.is === 'OldEtcd')
 
 /** Returns whether the version contains etcd 3.6 or later. */
 export const includesEtcd36 = (version: Version): boolean => hasReached(ETCD_3_6, version)

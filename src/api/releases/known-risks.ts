@@ -13,7 +13,7 @@ export const ETCD_3_6: KnownRisk<OldEtcd> = {
   // RKE2 inherited it from K3s in a patch release: https://github.com/rancher/rke2/pull/10228
   from: [33, 11],
   condition: {
-    kind: 'OldEtcd',
+    is: 'OldEtcd',
     needs: '3.5.26',
     preparing: [
       { minor: 32, patch: 11, revision: 3 },
@@ -28,7 +28,7 @@ export const ETCD_3_6: KnownRisk<OldEtcd> = {
 
 export const CGROUP_V1: KnownRisk = {
   from: [35],
-  condition: { kind: 'OnMachine' },
+  condition: { is: 'OnMachine' },
   severity: 'Blocks',
   problem: 'has a kubelet that does not start on cgroup v1 by default',
   remedy: '"stat -fc %T /sys/fs/cgroup" should print cgroup2fs',
@@ -42,7 +42,7 @@ const IN_1_37: readonly KnownRisk[] = [
   {
     from: [37],
     condition: {
-      kind: 'OldEtcd',
+      is: 'OldEtcd',
       needs: '3.6.11',
       preparing: [{ minor: 36, patch: 2, revision: 1 }],
     },
@@ -53,7 +53,7 @@ const IN_1_37: readonly KnownRisk[] = [
   },
   {
     from: [37],
-    condition: { kind: 'Option', key: 'etcd --experimental-*' },
+    condition: { is: 'Option', key: 'etcd --experimental-*' },
     // etcd rejects them as flags, but gets them in a configuration file, so harm is not certain.
     severity: 'Warns',
     problem: 'includes etcd 3.7, which no longer has',
@@ -67,7 +67,7 @@ export const CHART_RISKS: readonly KnownRisk<ChartCondition>[] = [
     from: [36],
     distribution: 'rke2',
     condition: {
-      kind: 'HelmChart',
+      is: 'HelmChart',
       name: /^(?!rke2-|rancher-vsphere-|harvester-)/,
       isUsual: false,
     },
@@ -81,7 +81,7 @@ export const CHART_RISKS: readonly KnownRisk<ChartCondition>[] = [
   {
     from: [37],
     distribution: 'rke2',
-    condition: { kind: 'HelmChart', name: /^rke2-ingress-nginx$/, isUsual: true },
+    condition: { is: 'HelmChart', name: /^rke2-ingress-nginx$/, isUsual: true },
     severity: 'Warns',
     problem: 'supports ingress-nginx only for a migration',
     remedy: 'If the cluster uses it, move to Traefik or install an ingress controller yourself.',
@@ -92,7 +92,7 @@ export const CHART_RISKS: readonly KnownRisk<ChartCondition>[] = [
 const rejection = (key: string, [first, last]: readonly [number, number?]): KnownRisk => ({
   from: [first],
   lastMinor: last,
-  condition: { kind: 'Option', key },
+  condition: { is: 'Option', key },
   severity: 'Blocks',
   problem: 'does not start with',
   remedy:
@@ -139,7 +139,7 @@ export const KNOWN_RISKS: readonly KnownRisk[] = [
 
 export const RISK_BY_OPTION: ReadonlyMap<string, KnownRisk> = new Map(
   KNOWN_RISKS.flatMap((risk) =>
-    risk.condition.kind === 'Option' ? [[risk.condition.key, risk] as const] : [],
+    risk.condition.is === 'Option' ? [[risk.condition.key, risk] as const] : [],
   ),
 )
 

@@ -11,7 +11,7 @@ type SettingRisk = KnownRisk<SettingCondition>
 type Holds = SettingCondition['holds']
 
 const onAnyNode = (text: string, holds: Holds): SettingCondition => ({
-  kind: 'Setting',
+  is: 'Setting',
   text,
   holds,
 })

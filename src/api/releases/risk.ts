@@ -10,7 +10,7 @@ interface Release {
 }
 
 export interface OldEtcd {
-  readonly kind: 'OldEtcd'
+  readonly is: 'OldEtcd'
   /** The version that every member must have run before. */
   readonly needs: string
   /** For each minor version, the first release that has it. */
@@ -18,14 +18,14 @@ export interface OldEtcd {
 }
 
 export interface SettingCondition {
-  readonly kind: 'Setting'
+  readonly is: 'Setting'
   /** Follows the problem in a message. It is unique, and stands for the row in a node's view. */
   readonly text: string
   readonly holds: (settings: NodeSettings) => boolean
 }
 
 export interface ChartCondition {
-  readonly kind: 'HelmChart'
+  readonly is: 'HelmChart'
   readonly name: RegExp
   /** Most clusters have such a chart, so it is assumed if the HelmCharts are unknown. */
   readonly isUsual: boolean
@@ -36,9 +36,9 @@ type RiskCondition =
   | SettingCondition
   | ChartCondition
   /** A node has this option. See `optionKey`. */
-  | { readonly kind: 'Option'; readonly key: string }
+  | { readonly is: 'Option'; readonly key: string }
   /** No API object shows it. The payload checks it on the machine. */
-  | { readonly kind: 'OnMachine' }
+  | { readonly is: 'OnMachine' }
 
 export interface KnownRisk<Condition extends RiskCondition = RiskCondition> {
   /** An upgrade has the risk if it crosses this Kubernetes v1 version. */

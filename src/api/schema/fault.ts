@@ -35,12 +35,17 @@ export function selectorFaults(
   selector: LabelSelector | undefined,
 ): readonly Fault[] {
   const compiled = compileLabelSelector(selector)
-  if (compiled.ok) return []
+  if (compiled.is === 'Ok') return []
   const terms = selector?.matchExpressions ?? []
-  const index = terms.findIndex((term) => !compileLabelSelector({ matchExpressions: [term] }).ok)
+  const index = terms.findIndex(
+    (term) => compileLabelSelector({ matchExpressions: [term] }).is === 'Failed',
+  )
   const { operator } = terms[index] ?? {}
   const fault = faultAt(path, compiled.error)
-  if (operator === undefined || !compileLabelSelector({ ...selector, matchExpressions: [] }).ok)
+  if (
+    operator === undefined ||
+    compileLabelSelector({ ...selector, matchExpressions: [] }).is === 'Failed'
+  )
     return [fault]
   const term = [...path, 'matchExpressions', index]
   if (OPERATORS.includes(operator)) return [{ ...fault, path: term }]

@@ -108,7 +108,9 @@ export function suggestCron(value: string): string | undefined {
       : undefined,
     fromWords(text),
   ]
-  return guesses.find((guess) => guess !== undefined && parseCron(withStandardNames(guess)).ok)
+  return guesses.find(
+    (guess) => guess !== undefined && parseCron(withStandardNames(guess)).is === 'Ok',
+  )
 }
 
 function withDays(firstFields: string, days: string): string | undefined {

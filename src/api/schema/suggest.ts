@@ -40,7 +40,7 @@ export function durationMsOf(value: string): number | undefined {
 export function durationFix(value: string | number): string | undefined {
   const text = String(value)
   if (text === '0') return typeof value === 'number' ? 'Use "0s"' : undefined
-  if (parseDuration(text).ok && !/^[+.]|\.\D/.test(text)) return undefined
+  if (parseDuration(text).is === 'Ok' && !/^[+.]|\.\D/.test(text)) return undefined
   const number = text.trim()
   if (/^\d{1,9}(?:\.\d+)?$/.test(number))
     return `Add a unit: "${number}s", "${number}m" or "${number}h"`

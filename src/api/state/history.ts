@@ -116,8 +116,8 @@ export type RolloutRecord = Readonly<z.infer<typeof record>>
 export type PlanHistory = Readonly<z.infer<typeof history>>
 
 export type ParsedHistory =
-  | { readonly ok: true; readonly history: PlanHistory }
-  | { readonly ok: false; readonly error: string }
+  | { readonly is: 'Ok'; readonly history: PlanHistory }
+  | { readonly is: 'Failed'; readonly error: string }
 
 /** By Plan UID. A Plan changes with every node, but its history seldom does. */
 const parsed = new Map<string, { text: string | undefined; result: ParsedHistory }>()
@@ -134,12 +134,12 @@ export function storedHistoryOf({ metadata: { uid, annotations } }: Plan): Parse
 }
 
 function parseHistory(text: string | undefined, planUID: string): ParsedHistory {
-  const empty: ParsedHistory = { ok: true, history: { v: 1, planUID, rollouts: [] } }
+  const empty: ParsedHistory = { is: 'Ok', history: { v: 1, planUID, rollouts: [] } }
   if (text === undefined) return empty
   const stored = parseStoredJson(text, history)
-  if (!stored.ok) return stored
+  if (stored.is === 'Failed') return stored
   // A Plan that was copied from another cluster says nothing about this one.
-  return stored.value.planUID === planUID ? { ok: true, history: stored.value } : empty
+  return stored.value.planUID === planUID ? { is: 'Ok', history: stored.value } : empty
 }
 
 export function withReleaseCrds(value: PlanHistory, added: ReleaseCrds): PlanHistory {

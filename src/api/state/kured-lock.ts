@@ -30,7 +30,7 @@ export const ownLockID = ({ namespace, name }: Pick<Settings, 'namespace' | 'nam
  */
 export function parseLockEntries(text: string): readonly LockEntry[] | undefined {
   const parsed = parseStoredJson(text, z.unknown())
-  const value = parsed.ok ? parsed.value : undefined
+  const value = parsed.is === 'Ok' ? parsed.value : undefined
   if (typeof value !== 'object' || value === null) return undefined
   const { locks, ...single } = value as LockEntry & { readonly locks?: unknown }
   if (locks !== undefined && locks !== null && !Array.isArray(locks)) return undefined

@@ -339,15 +339,15 @@ const planState = z.looseObject({
 export type PlanState = Readonly<z.infer<typeof planState>>
 
 export type ParsedPlanState =
-  | { readonly ok: true; readonly value: PlanState | undefined }
-  | { readonly ok: false; readonly error: string }
+  | { readonly is: 'Ok'; readonly value: PlanState | undefined }
+  | { readonly is: 'Failed'; readonly error: string }
 
 /** Parses the annotation's text. Without the annotation, `value` is undefined. */
 export function parsePlanState(text: string | undefined): ParsedPlanState {
-  if (text === undefined) return { ok: true, value: undefined }
+  if (text === undefined) return { is: 'Ok', value: undefined }
   const parsed = parseStoredJson(text, planState)
-  if (!parsed.ok) return parsed
-  return { ok: true, value: parsed.value }
+  if (parsed.is === 'Failed') return parsed
+  return { is: 'Ok', value: parsed.value }
 }
 
 /**

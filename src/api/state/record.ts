@@ -312,8 +312,8 @@ export interface NodeRecord {
 }
 
 export type ParsedRecord =
-  | { readonly ok: true; readonly record: NodeRecord }
-  | { readonly ok: false; readonly error: string }
+  | { readonly is: 'Ok'; readonly record: NodeRecord }
+  | { readonly is: 'Failed'; readonly error: string }
 
 /** Most changes of a Node leave its record as it is. */
 const parseRecordText = cachedByText(256, (text) => parseStoredJson(text, record))
@@ -325,9 +325,9 @@ const parseRecordText = cachedByText(256, (text) => parseStoredJson(text, record
 export function parseRecord(text: string | undefined, nodeUID: string): ParsedRecord | undefined {
   if (text === undefined) return undefined
   const parsed = parseRecordText(text)
-  if (!parsed.ok) return parsed
+  if (parsed.is === 'Failed') return parsed
   if (parsed.value.nodeUID !== nodeUID) return undefined
-  return { ok: true, record: parsed.value as NodeRecord }
+  return { is: 'Ok', record: parsed.value as NodeRecord }
 }
 
 /**

@@ -40,10 +40,10 @@ const parseRequest = cachedByObject(({ metadata }: Plan) =>
 export function restartRequestOf(plan: Plan): RestartRequest | undefined {
   if (!isRestartPlan(plan)) return undefined
   const parsed = parseRequest(plan)
-  return parsed.ok ? parsed.value : undefined
+  return parsed.is === 'Ok' ? parsed.value : undefined
 }
 
 export function restartRequestError(plan: Plan): string | undefined {
-  if (!isRestartPlan(plan) || parseRequest(plan).ok) return undefined
+  if (!isRestartPlan(plan) || parseRequest(plan).is === 'Ok') return undefined
   return `annotation ${ANNOTATION_RESTART} is missing or cannot be read; run "drover restart" again`
 }

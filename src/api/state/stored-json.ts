@@ -8,8 +8,8 @@ import { pathText } from '../../base/validation-error.ts'
 import { firstMistake, type Mistake } from './first-mistake.ts'
 
 type ParsedJson<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly error: string }
+  | { readonly is: 'Ok'; readonly value: T }
+  | { readonly is: 'Failed'; readonly error: string }
 
 /** Drover writes up to 8 levels. Unknown keys are written back, which must not overflow the stack. */
 const MAX_DEPTH = 32
@@ -22,25 +22,25 @@ const MAX_MESSAGE_LENGTH = 98
 
 export function parseStoredJson<T>(text: string, schema: z.ZodType<T>): ParsedJson<T> {
   const excess = exceededLimit(text)
-  if (excess !== undefined) return { ok: false, error: excess }
+  if (excess !== undefined) return { is: 'Failed', error: excess }
   let raw: unknown
   try {
     raw = JSON.parse(text)
   } catch {
-    return { ok: false, error: 'invalid JSON' }
+    return { is: 'Failed', error: 'invalid JSON' }
   }
   const mistake = firstMistake(schema, raw)
-  if (mistake !== undefined) return { ok: false, error: mistakeText(mistake) }
+  if (mistake !== undefined) return { is: 'Failed', error: mistakeText(mistake) }
   // Only a rule about a whole list or object, such as its length, can still fail.
   const parsed = schema.safeParse(raw)
-  if (parsed.success) return { ok: true, value: parsed.data }
-  return { ok: false, error: mistakeText(parsed.error.issues[0] as Mistake) }
+  if (parsed.success) return { is: 'Ok', value: parsed.data }
+  return { is: 'Failed', error: mistakeText(parsed.error.issues[0] as Mistake) }
 }
 
 /** @throws SyntaxError that names the first mistake */
 export function requireStoredJson<T>(text: string, schema: z.ZodType<T>): T {
   const parsed = parseStoredJson(text, schema)
-  if (!parsed.ok) throw new SyntaxError(parsed.error)
+  if (parsed.is === 'Failed') throw new SyntaxError(parsed.error)
   return parsed.value
 }
 

@@ -4,8 +4,8 @@ import { resolve } from 'node:path'
 import { messageOf } from '../../base/errors.ts'
 
 export type SavedFile =
-  | { readonly state: 'Saved'; readonly path: string }
-  | { readonly state: 'Failed'; readonly message: string }
+  | { readonly is: 'Saved'; readonly path: string }
+  | { readonly is: 'Failed'; readonly message: string }
 
 const MAX_COPIES = 100
 
@@ -19,14 +19,14 @@ export async function saveNewFile(
     const name = copy === 1 ? `${stem}${extension}` : `${stem}-${copy}${extension}`
     try {
       await writeFile(name, text, { mode: 0o600, flag: 'wx' })
-      return { state: 'Saved', path: resolve(name) }
+      return { is: 'Saved', path: resolve(name) }
     } catch (error) {
       const { code, syscall } = error as NodeJS.ErrnoException
       if (code === 'EEXIST') continue
       // A full disk leaves a part of the text, which could be taken for all of it.
       if (syscall === 'write') await rm(name).catch(() => undefined)
-      return { state: 'Failed', message: messageOf(error) }
+      return { is: 'Failed', message: messageOf(error) }
     }
   }
-  return { state: 'Failed', message: `${MAX_COPIES} files named ${stem}*${extension} exist` }
+  return { is: 'Failed', message: `${MAX_COPIES} files named ${stem}*${extension} exist` }
 }

@@ -77,7 +77,7 @@ function waitingWave(
   if (![leadingHold, ...nodeStatuses].some((entry) => entry?.reason === 'AwaitingApproval'))
     return undefined
   const parsed = parsePlanState(state)
-  const waves = parsed.ok ? parsed.value?.waves : undefined
+  const waves = parsed.is === 'Ok' ? parsed.value?.waves : undefined
   return waves?.hash === latestHash
     ? waves?.of.findLast(({ doneAt }) => doneAt !== undefined)?.name
     : undefined
@@ -103,5 +103,7 @@ function waveNames(
   const assigned = wavesOf(view)
   if (assigned.length > 0) return assigned.map(({ name }) => name)
   const selected = policies && policyInForce(view.plan, policies)
-  return selected?.ok ? (selected.policy?.spec.waves ?? []).map(({ name }) => name) : undefined
+  return selected?.is === 'Ok'
+    ? (selected.policy?.spec.waves ?? []).map(({ name }) => name)
+    : undefined
 }

@@ -53,7 +53,7 @@ export async function checkCharts(client: Client, clock: Clock): Promise<ChartsO
   const failed = valuesOf(jobs)
     .filter(({ state }) => state === 'ReleaseFailed')
     .map(({ job }) => job.chart)
-  if (!charts.ok) return { failed, notChecked: charts.why }
+  if (charts.is === 'Failed') return { failed, notChecked: charts.why }
   const problems = charts.value.flatMap(({ name, status }) => {
     const jobName = status?.jobName ?? `helm-install-${name}`
     const observed = valuesOf(jobs).find(({ job }) => job.name === jobName)

@@ -149,7 +149,7 @@ async function readReport(
   try {
     installed = await readInstalledChart(client, readCharts, change)
   } catch (error) {
-    return crdReport(change, { kind: 'Unreadable', why: messageOf(error) }, kubectl)
+    return crdReport(change, { is: 'Unreadable', why: messageOf(error) }, kubectl)
   }
   const present = crdReport(change, crdHazardOf(change, installed), kubectl)
   if (present !== undefined || earlier.length === 0) return present

@@ -7,9 +7,9 @@ import { listReduced } from '../../kube/client/list-reduced.ts'
 import type { Event } from '../../kube/objects/types.ts'
 
 export type Validity =
-  | { readonly state: 'Ends'; readonly atMs: number }
-  | { readonly state: 'NotYetValid' }
-  | { readonly state: 'Unknown' }
+  | { readonly is: 'Ends'; readonly atMs: number }
+  | { readonly is: 'NotYetValid' }
+  | { readonly is: 'Unknown' }
 
 type Report =
   | { readonly says: 'NodeCertificateExpiring' | 'AuthorityExpiring'; readonly validity: Validity }
@@ -57,6 +57,6 @@ const EXPIRY = /(?<=(?:expired|days) at )\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ/g
 function validityIn(message: string): Validity {
   const ends = (message.match(EXPIRY) ?? []).map(Date.parse).filter(Number.isFinite)
   const [atMs] = ends.toSorted((a, b) => a - b)
-  if (atMs !== undefined) return { state: 'Ends', atMs }
-  return { state: message.includes('is not valid before') ? 'NotYetValid' : 'Unknown' }
+  if (atMs !== undefined) return { is: 'Ends', atMs }
+  return { is: message.includes('is not valid before') ? 'NotYetValid' : 'Unknown' }
 }

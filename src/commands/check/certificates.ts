@@ -51,7 +51,7 @@ export async function checkCertificates(
   { nodes, reconcile }: CheckedUpgrade,
 ): Promise<CheckOutcome> {
   const events = await attempt('Events in namespace default', listCertificateEvents(client))
-  if (!events.ok) return { notChecked: events.why }
+  if (events.is === 'Failed') return { notChecked: events.why }
   const nowMs = reconcile.cluster.now.wall
   const newestFirst = events.value
     .filter(({ lastSeenMs }) => lastSeenMs >= nowMs - MAX_AGE_MS)
@@ -82,14 +82,13 @@ function problemsOf(
       severity: 'warning',
       object: nodeRef(node),
       message: `an Event reports that ${name} of node ${node.name} ${validityText(validity, nowMs)}`,
-      fix:
-        validity.state === 'NotYetValid' ? 'Check the clocks of that node and the servers.' : fix,
+      fix: validity.is === 'NotYetValid' ? 'Check the clocks of that node and the servers.' : fix,
     }
   })
 }
 
 function validityText(validity: Validity, nowMs: number): string {
-  switch (validity.state) {
+  switch (validity.is) {
     case 'Ends':
       return `${validity.atMs < nowMs ? 'expired' : 'expires'} at ${formatTime(validity.atMs)}`
     case 'NotYetValid':

@@ -94,7 +94,8 @@ export async function inspectCluster(
   const isDefaultKnown = assumed.unread === undefined
   const { cluster, nodes, pressures, allocatable, withEndpoint, staticPods, unread } =
     await readState(process, client, assumed.settings)
-  const upgrade = nodes.ok && nodes.value.length > 0 ? plannedUpgrade(cluster, options) : undefined
+  const upgrade =
+    nodes.is === 'Ok' && nodes.value.length > 0 ? plannedUpgrade(cluster, options) : undefined
   const withNodes = async (
     check: (of: CheckedUpgrade) => CheckOutcome | Promise<CheckOutcome>,
   ): Promise<CheckOutcome> =>

@@ -66,12 +66,16 @@ export async function checkDrains(
   const daemonSets = new Map<string, Read<unknown>>()
   const scan = { rollouts, budgets: byNamespace, daemonSets, upgrade, facts }
   const pods = await attempt('pods', scanPods(client, scan))
-  const { problems = [], lastPods = [], census = emptyCensus() } = pods.ok ? pods.value : {}
+  const {
+    problems = [],
+    lastPods = [],
+    census = emptyCensus(),
+  } = pods.is === 'Ok' ? pods.value : {}
   const outages = await checkOutages(client, upgrade, census, allocatable)
   const ofLastPods = lastPods.flatMap(
     (last) => lastPodProblem(last, census, outages.stranded) ?? [],
   )
-  const unread = [...daemonSets.values()].filter((read) => !read.ok && !isAbsent(read))
+  const unread = [...daemonSets.values()].filter((read) => read.is === 'Failed' && !isAbsent(read))
   const drains = [...rollouts.values()].some(({ plan }) => plan.spec.drain !== undefined)
   return {
     problems: [
@@ -197,7 +201,7 @@ function fateOf(
   const impossible = (problem: Pick<CheckProblem, 'object' | 'message' | 'fix'>): Fate => ({
     problems: [{ code: 'DrainImpossible', severity: 'error', ...problem }],
   })
-  if (!found.ok)
+  if (found.is === 'Failed')
     return impossible({ message: found.error, fix: 'Correct drain.podSelector in the Plan.' })
   const [verdict] = applyRules(found.verdicts, rules, undefined)
   if (verdict?.action === 'refuse')

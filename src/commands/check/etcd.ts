@@ -30,7 +30,7 @@ export function checkEtcd(
   staticPods: Read<unknown>,
 ): CheckOutcome {
   const { etcdMembers: members, servers } = upgrade.reconcile
-  const controlPlanes = staticPods.ok ? controlPlaneProblems(upgrade) : []
+  const controlPlanes = staticPods.is === 'Ok' ? controlPlaneProblems(upgrade) : []
   if (members.length === 0)
     return { problems: controlPlanes, notChecked: `${NO_ETCD}; check its health yourself` }
   const hasStaticPods = versionsOf(servers).some(({ distribution }) => distribution === 'rke2')
@@ -38,7 +38,7 @@ export function checkEtcd(
     (version) => !hasReached(ETCD_3_6, version) && !prepares(ETCD_3_6, version),
   )
   const notChecked = [
-    ...(!staticPods.ok && hasStaticPods ? [staticPods.why] : []),
+    ...(staticPods.is === 'Failed' && hasStaticPods ? [staticPods.why] : []),
     ...(upgrade.to === undefined && isBelow3526
       ? ['cannot check the step to etcd 3.6 without --to']
       : []),
@@ -157,7 +157,7 @@ export async function checkSnapshot(
   )
     return { passed: 'Drover takes an etcd snapshot before the servers are upgraded' }
   const read = await attempt('ETCDSnapshotFiles', listSnapshots(client))
-  if (!read.ok) return { notChecked: read.why }
+  if (read.is === 'Failed') return { notChecked: read.why }
   const policies = servers.map((node) => ({ node, ...rolloutOf(node).rules.etcdSnapshot }))
   const required = policies.filter(
     ({ node }) => pending.has(node) && needsSnapshot(rolloutOf(node), node, reconcile),

@@ -14,14 +14,14 @@ import type { CheckOutcome, CheckProblem } from './result.ts'
 
 export async function checkHealth(client: Client, cluster: ClusterState): Promise<CheckOutcome> {
   const added = (cluster.policies ?? []).flatMap((view) =>
-    view.ok ? view.policy.spec.health.namespaces : [],
+    view.is === 'Ok' ? view.policy.spec.health.namespaces : [],
   )
   const reads = await Promise.all(
     WORKLOAD_KINDS.map((kind) =>
       attempt(`${kind}s in ${ADD_ON_NAMESPACE}`, listWorkloads(client, kind, added)),
     ),
   )
-  const lists = reads.flatMap((read) => (read.ok ? read.value : []))
+  const lists = reads.flatMap((read) => (read.is === 'Ok' ? read.value : []))
   const workloads = lists
     .flatMap((list) => list.workloads)
     .filter((workload) => isInScope(workload, added))

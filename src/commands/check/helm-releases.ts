@@ -85,7 +85,7 @@ async function listReleases(
     return undefined
   }
   const read = await attempt('the Secrets of Helm releases', readPages())
-  return { releases, incomplete: read.ok ? read.value : read.why }
+  return { releases, incomplete: read.is === 'Ok' ? read.value : read.why }
 }
 
 /** Not recursive, because `managedFields` can be nested to any depth. */

@@ -49,7 +49,7 @@ export async function checkOutages(
       ...drains.flatMap((drain) => [...blockedBudgets(drain, upgrade), ...downWorkloads(drain)]),
       ...deadlocks(drains, upgrade),
     ],
-    notChecked: volumes?.ok === false && volumes.cause !== 'Absent' ? volumes.why : undefined,
+    notChecked: volumes?.is === 'Failed' && volumes.cause !== 'Absent' ? volumes.why : undefined,
   }
 }
 

@@ -13,7 +13,7 @@ export function checkPolicies(
   const rollouts = [...reconcile.rollouts.values()]
   const usedByUpgrade = new Set([...pending].map((node) => rolloutOf(node).rules.policy?.name))
   const problems = policies.flatMap((view): CheckProblem[] => {
-    if (!view.ok) return []
+    if (view.is === 'Failed') return []
     const { namespace, name } = view.policy.metadata
     // A confirmation is only about the Plans that its command writes.
     if (isProposed && !usedByUpgrade.has(name)) return []

@@ -18,7 +18,7 @@ export async function checkRemovedApis(
   to: Version | undefined,
 ): Promise<CheckOutcome> {
   const read = await attempt('/metrics', client.text('/metrics', { maxBytes: MAX_METRICS_BYTES }))
-  if (!read.ok) return { notChecked: read.why }
+  if (read.is === 'Failed') return { notChecked: read.why }
   const metrics = read.value
   // The gauge is missing until it has a sample, so other metrics must show who answered.
   if (!/^apiserver_/m.test(metrics))

@@ -92,7 +92,9 @@ function withdrawnTarget(
 ): readonly CheckProblem[] {
   const witness = plans.find(
     (view) =>
-      view.plan !== undefined && view.state.ok && hasWithdrawn(view.state.value?.channel, to.text),
+      view.plan !== undefined &&
+      view.state.is === 'Ok' &&
+      hasWithdrawn(view.state.value?.channel, to.text),
   )
   // A Plan that keeps its channel finds out by itself whether the release is back.
   const pinned = [...pending].filter((node) => !isProposed || intentOf(node).plan.spec.version)

@@ -132,7 +132,7 @@ export function notesOnRecords(
 
 function noteOnAnnotation({ name, plan }: PlanView): string[] {
   const stored = plan && storedHistoryOf(plan)
-  if (stored === undefined || stored.ok) return []
+  if (stored === undefined || stored.is === 'Ok') return []
   return [
     `The annotation ${ANNOTATION_HISTORY} of Plan ${name} cannot be read (${stored.error}). Its rollouts are not recorded until you correct or remove it.`,
   ]

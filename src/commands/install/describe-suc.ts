@@ -37,7 +37,7 @@ function aboutReplacement(suc: Controller, survey: Survey): string[] {
 
 /** Values are left out, because a proxy's URL may have a password. */
 function aboutSettings(carryOver: CarryOver): string[] {
-  if (carryOver.state !== 'Copied') return []
+  if (carryOver.is !== 'Copied') return []
   const { settings, left } = carryOver
   const sentence = (start: string, items: readonly string[]): string[] =>
     items.length === 0 ? [] : [`${start}: ${items.join(', ')}.`]

@@ -105,7 +105,7 @@ function aboutFirstInstallation(
     ...ownedElsewhere.flatMap(({ object }) => survey.live(object) ?? []),
   ]
   const settings = objects.find(isSettings) as ConfigMap | undefined
-  const copied = carryOver.state === 'None' ? [] : carryOver.settings.env
+  const copied = carryOver.is === 'None' ? [] : carryOver.settings.env
   const valueOf = (name: string): string | undefined =>
     copied.find((variable) => variable.name === name)?.value ?? settings?.data?.[name]
   const supervise = valueOf('DROVER_SUPERVISE') ?? 'Off'

@@ -28,15 +28,15 @@ export interface SucSettings {
 }
 
 export type CarryOver =
-  | { readonly state: 'None' }
+  | { readonly is: 'None' }
   | {
-      readonly state: 'Copied'
+      readonly is: 'Copied'
       readonly revision: string
       readonly settings: SucSettings
       readonly left: readonly string[]
     }
   /** An earlier installation has copied them. */
-  | { readonly state: 'Kept'; readonly revision: string; readonly settings: SucSettings }
+  | { readonly is: 'Kept'; readonly revision: string; readonly settings: SucSettings }
 
 /** On Drover's pods: the names of the copied variables, separated by commas. */
 const ANNOTATION_FROM_SUC = 'drover.io/from-suc'
@@ -101,9 +101,7 @@ export function carryOverFor(survey: Survey): CarryOver {
   // A SUC that Helm or GitOps manages is stopped before the first installation.
   const suc = installed === undefined ? (running ?? candidates[0]) : running
   if (suc === undefined || suc.revision === revision)
-    return revision === undefined
-      ? { state: 'None' }
-      : { state: 'Kept', revision, settings: earlier }
+    return revision === undefined ? { is: 'None' } : { is: 'Kept', revision, settings: earlier }
 
   const { env = [], volumeMounts = [] } = ownContainerOf(installed?.spec) ?? {}
   return copyFrom(suc, {
@@ -129,7 +127,7 @@ function copyFrom(
 ): CarryOver {
   const pod = template?.spec
   const suc = sucContainerOf(pod)
-  if (pod === undefined || suc === undefined) return { state: 'None' }
+  if (pod === undefined || suc === undefined) return { is: 'None' }
   const left: string[] = []
   // A name may be repeated, and the last value counts. Server-side apply allows it only once.
   const env = new Map<string, EnvVar>()
@@ -165,7 +163,7 @@ function copyFrom(
       .map(({ name }) => `the container ${name}`),
   )
   const settings = { env: [...env.values()], envFrom: sourcesOf(suc), mounts, volumes }
-  return { state: 'Copied', revision, settings, left }
+  return { is: 'Copied', revision, settings, left }
 }
 
 const flagNamesOf = ({ command = [], args = [] }: Container): string[] =>
@@ -187,7 +185,7 @@ export function withCarryOver(
   survey: Survey,
 ): InstallObject {
   const { metadata, spec } = templateOf(deployment) ?? {}
-  if (carryOver.state === 'None' || spec === undefined) return deployment
+  if (carryOver.is === 'None' || spec === undefined) return deployment
   const { env, envFrom, mounts, volumes } = carryOver.settings
   const replaced = sucBeside(survey).map(({ name }) => name)
   const standby =

@@ -12,12 +12,12 @@ export interface StartObstacle {
 }
 
 export type InstallProgress =
-  | { readonly state: 'Leading'; readonly leader: string }
-  | { readonly state: 'StandingBy'; readonly pod: string }
-  | { readonly state: 'Starting'; readonly message: string }
+  | { readonly is: 'Leading'; readonly leader: string }
+  | { readonly is: 'StandingBy'; readonly pod: string }
+  | { readonly is: 'Starting'; readonly message: string }
   /** A pod runs, but is not the leader or not Ready. */
-  | { readonly state: 'Running'; readonly message: string }
-  | ({ readonly state: 'Blocked' } & StartObstacle)
+  | { readonly is: 'Running'; readonly message: string }
+  | ({ readonly is: 'Blocked' } & StartObstacle)
 
 const MAX_DETAIL = 400
 
@@ -30,25 +30,25 @@ export function installProgressOf(replicas: Replicas): InstallProgress {
   // The ReplicaSet of a paused Deployment has its old template.
   const isPaused = deployment.spec?.paused === true
   if (leader !== undefined && isReady(leader) && !hasOldPods && !isPaused)
-    return { state: 'Leading', leader: leader.metadata?.name ?? '' }
+    return { is: 'Leading', leader: leader.metadata?.name ?? '' }
   const obstacle = deploymentObstacle(replicas) ?? pods.flatMap((pod) => podObstacle(pod) ?? [])[0]
-  if (obstacle !== undefined) return { state: 'Blocked', ...obstacle }
+  if (obstacle !== undefined) return { is: 'Blocked', ...obstacle }
   if (!pods.some(({ status }) => status?.phase === 'Running'))
-    return { state: 'Starting', message: 'no pod has started yet; the first pull can take minutes' }
-  if (hasOldPods) return { state: 'Running', message: 'the old pods have not been replaced yet' }
-  if (leader !== undefined) return { state: 'Running', message: 'the leader is not Ready' }
+    return { is: 'Starting', message: 'no pod has started yet; the first pull can take minutes' }
+  if (hasOldPods) return { is: 'Running', message: 'the old pods have not been replaced yet' }
+  if (leader !== undefined) return { is: 'Running', message: 'the leader is not Ready' }
   const who = holder === '' ? 'no pod has acquired' : `${holder} still holds`
-  return { state: 'Running', message: `${who} the leader election Lease` }
+  return { is: 'Running', message: `${who} the leader election Lease` }
 }
 
 /** Beside SUC, a pod is Ready once it has reached the API server. It does not lead yet. */
 export function standbyProgressOf(replicas: Replicas): InstallProgress {
   const ready = newPodsOf(replicas).find(isReady)
   if (ready !== undefined && replicas.deployment.spec?.paused !== true)
-    return { state: 'StandingBy', pod: ready.metadata?.name ?? '' }
+    return { is: 'StandingBy', pod: ready.metadata?.name ?? '' }
   const progress = installProgressOf(replicas)
-  if (progress.state !== 'Running') return progress
-  return { state: 'Running', message: 'its pods run, but are not Ready; their log says why' }
+  if (progress.is !== 'Running') return progress
+  return { is: 'Running', message: 'its pods run, but are not Ready; their log says why' }
 }
 
 const newPodsOf = ({ pods, replicaSet }: Replicas): Pod[] =>

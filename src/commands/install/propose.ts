@@ -109,7 +109,7 @@ export function proposeInstallation(
     const live = survey.live(object)
     if (isSettings(object)) {
       // A SUC without this ConfigMap runs with the built-in defaults, which Drover shares.
-      const isNew = live === undefined && carryOver.state === 'None'
+      const isNew = live === undefined && carryOver.is === 'None'
       const settings = isNew ? object : { ...object, data: live?.['data'] }
       return survey.deployment === undefined ? withFirstSettings(settings) : settings
     }

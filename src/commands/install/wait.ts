@@ -74,12 +74,12 @@ async function waitForPod(
     // During a rollout, the API server may be restarting.
     const progress = await readReplicas(client, settings).then(progressOf, unreadable)
     signal.throwIfAborted()
-    if (progress.state === 'Leading') return progress.leader
-    if (progress.state === 'StandingBy') return progress.pod
+    if (progress.is === 'Leading') return progress.leader
+    if (progress.is === 'StandingBy') return progress.pod
     const waitedMs = clock.mono() - began
-    if (progress.state === 'Running' && waitedMs >= Math.min(REVIEW_AFTER_MS, timeoutMs))
+    if (progress.is === 'Running' && waitedMs >= Math.min(REVIEW_AFTER_MS, timeoutMs))
       review ??= reviewPermissions(client, settings, signal)
-    const obstacle = progress.state === 'Blocked' ? progress : await review
+    const obstacle = progress.is === 'Blocked' ? progress : await review
     if (waitedMs >= timeoutMs)
       throw new DroverError(
         'NoLeader',
@@ -95,7 +95,7 @@ async function waitForPod(
 }
 
 const unreadable = (error: unknown): InstallProgress => ({
-  state: 'Starting',
+  is: 'Starting',
   message: messageOf(error),
 })
 

@@ -85,7 +85,7 @@ export function payloadOptions(
     const given = text(name)
     if (given === undefined) return byDefault
     const duration = parseDuration(given)
-    const milliseconds = duration.ok ? Number(duration.ns / 1_000_000n) : -1
+    const milliseconds = duration.is === 'Ok' ? Number(duration.ns / 1_000_000n) : -1
     if (milliseconds < 0 || milliseconds > MAX_MS)
       throw invalidValue(name, given, 'a duration from 0s to 24h', durationFix(given))
     return milliseconds

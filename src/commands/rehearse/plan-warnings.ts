@@ -20,7 +20,7 @@ export function printWarnings(
     const seen = answers.get(questionKey({ kind: 'secret', about: name })) as
       | Answer<'secret'>
       | undefined
-    return seen?.ok === true && seen.value !== null ? scriptsIn(seen.value) : []
+    return seen?.is === 'Ok' && seen.value !== null ? scriptsIn(seen.value) : []
   }
   const findings = review(
     plans.filter((view) => view.namespace === namespace),

@@ -189,7 +189,7 @@ export function reportOf(inventory: HoldSources, options: ReportOptions): Report
         .map(({ message }) => `The cluster is degraded: ${message}.`),
       ...notes,
       ...nodes.flatMap(({ name, record }) =>
-        record?.ok === false && selected.has(name)
+        record?.is === 'Failed' && selected.has(name)
           ? `The record of node ${name} cannot be read.`
           : [],
       ),
@@ -232,7 +232,7 @@ function planReport(
     return node === undefined ? [] : nodeReport(view, row, node, upgrades.get(row.name), kubernetes)
   })
   const outcome = outcomeOf(observedVerdict([view], reconcile, rows), nodes)
-  const { policy, step } = (state.ok && state.value) || {}
+  const { policy, step } = (state.is === 'Ok' && state.value) || {}
   const isPolicyStep =
     step?.version === latestVersion && withPlus(latestVersion) !== withPlus(plan.spec.version ?? '')
   const isStep = isPolicyStep || isAtListedStep(plan)

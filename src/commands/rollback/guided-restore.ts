@@ -25,9 +25,9 @@ export interface RollbackContext extends UpgradeContext {
 }
 
 export type StopResult =
-  | { readonly state: 'AlreadyStill' }
-  | { readonly state: 'Declined' }
-  | { readonly state: 'Stopped'; readonly plans: readonly string[] }
+  | { readonly is: 'AlreadyStill' }
+  | { readonly is: 'Declined' }
+  | { readonly is: 'Stopped'; readonly plans: readonly string[] }
 
 const namesOf = (plans: readonly Plan[]): string[] => plans.map(({ metadata }) => metadata.name)
 
@@ -35,10 +35,10 @@ export async function stopRollout(context: RollbackContext): Promise<StopResult>
   const { session, proposal, inventory, signal, timeoutMs = JOB_WAIT_MS } = context
   const moving = movingPlans(proposal)
   if (moving.length + busyNodes(proposal.allPlans, inventory.nodes).length === 0)
-    return { state: 'AlreadyStill' }
-  if (moving.length > 0 && !(await confirmStop(context, moving))) return { state: 'Declined' }
+    return { is: 'AlreadyStill' }
+  if (moving.length > 0 && !(await confirmStop(context, moving))) return { is: 'Declined' }
   const plans = await stopPlans(context, moving)
-  if (session.flags['no-wait'] || plans.length < moving.length) return { state: 'Stopped', plans }
+  if (session.flags['no-wait'] || plans.length < moving.length) return { is: 'Stopped', plans }
   let shown = ''
   const onWaiting = (nodes: readonly string[]): void => {
     const line = `Waiting for the upgrade of ${upToFive(nodes)} to end. Ctrl-C leaves the rollout stopped.`
@@ -47,7 +47,7 @@ export async function stopRollout(context: RollbackContext): Promise<StopResult>
   }
   await waitForJobs(session.process, { plans: proposal.allPlans, timeoutMs, onWaiting }, signal)
   printText(context, [''])
-  return { state: 'Stopped', plans }
+  return { is: 'Stopped', plans }
 }
 
 async function confirmStop(context: RollbackContext, plans: readonly Plan[]): Promise<boolean> {

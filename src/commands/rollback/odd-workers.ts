@@ -22,7 +22,7 @@ function oddityOf(node: NodeView, { rules }: PlanChange, step: RollbackStep): st
   const { provisioner, kubeletVersion, record } = node
   if (provisioner !== undefined && rules.managedElsewhere !== 'Ignore')
     return `says that ${provisioner} manages it`
-  if (record?.ok === false) return 'has a record that cannot be read'
+  if (record?.is === 'Failed') return 'has a record that cannot be read'
   if (releaseUndoneBy(step, kubeletVersion) !== undefined) return undefined
   const isOwnDistribution = parseVersion(kubeletVersion)?.distribution === step.to.distribution
   if (isOwnDistribution && compareToTarget(kubeletVersion, step.to.text) !== 1) return undefined

@@ -40,7 +40,7 @@ export function restoreText({
 }: Guide): string[] {
   const way = `from ${step.from.text} to ${step.to.text}`
   const runSetup =
-    setupFile?.state === 'Saved'
+    setupFile?.is === 'Saved'
       ? shellCommand('sh', [basename(setupFile.path)])
       : '<paste the setup from above>'
   return [
@@ -75,7 +75,7 @@ export const setupIn = (steps: readonly RestoreStep[]): string | undefined =>
 /** The setup is long. It follows the heading, so that the warnings and the steps stay on the screen. */
 function setupText(setup: string | undefined, file: SavedFile | undefined): string[] {
   if (setup === undefined) return []
-  if (file?.state === 'Saved')
+  if (file?.is === 'Saved')
     return [
       'Copy this file to every server for step 1. It only saves a script there.',
       `  ${file.path}`,

@@ -87,7 +87,7 @@ export async function rollback(
 
   async function stopAndGoBack(context: RollbackContext): Promise<number> {
     const stop = await stopRollout(context)
-    if (stop.state === 'Stopped') {
+    if (stop.is === 'Stopped') {
       const sameTarget = { ...wish, to: context.proposal.target.version }
       const still = contextFor(await read(), sameTarget)
       if (request.showsRestore && !needsRestore(still))
@@ -97,7 +97,7 @@ export async function rollback(
         )
       return goBack(still, request, stop.plans)
     }
-    if (stop.state === 'AlreadyStill' || needsRestore(context)) return goBack(context, request, [])
+    if (stop.is === 'AlreadyStill' || needsRestore(context)) return goBack(context, request, [])
     const message = 'Nothing was changed. To confirm without a question, add --yes.'
     return report(context, { outcome: 'Declined', message })
   }

@@ -98,7 +98,7 @@ async function withdraw(process: Process, policyPath: string, request: string): 
 function choosePolicy(policies: readonly PolicyView[], { policy, namespace }: TestOptions): string {
   // An invalid policy may have webhooks, and its error may be about them.
   const candidates = policies
-    .filter((view) => !view.ok || view.policy.spec.notify.length > 0)
+    .filter((view) => view.is === 'Failed' || view.policy.spec.notify.length > 0)
     .map((view) => metadataOf(view).name)
   if (policy === undefined && candidates.length > 1)
     throw cannotTest(
@@ -116,14 +116,15 @@ function requireWebhooks(
   policies: readonly PolicyView[],
   name: string,
   namespace: string,
-): Extract<PolicyView, { ok: true }> {
+): Extract<PolicyView, { is: 'Ok' }> {
   const view = policies.find((policy) => metadataOf(policy).name === name)
   if (view === undefined)
     throw new CommandError(
       'NotFound',
       `RolloutPolicy ${JSON.stringify(name)} not found in namespace ${namespace}`,
     )
-  if (!view.ok) throw cannotTest(`RolloutPolicy ${name} is invalid: ${view.error}`, 'Correct it')
+  if (view.is === 'Failed')
+    throw cannotTest(`RolloutPolicy ${name} is invalid: ${view.error}`, 'Correct it')
   if (view.policy.spec.notify.length === 0)
     throw cannotTest(`RolloutPolicy ${name} has no webhooks`, ADD_WEBHOOK)
   return view

@@ -24,7 +24,7 @@ export async function readImageLists(
   const images = new Set<string>()
   for (const path of paths) {
     const list = parseImageListFile(await readStart(path, signal))
-    if (!list.ok)
+    if (list.is === 'Failed')
       throw invalidFile(list.line === undefined ? path : `${path}:${list.line}`, list.error)
     for (const image of list.images) images.add(image)
   }

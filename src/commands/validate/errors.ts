@@ -63,16 +63,18 @@ export const planIn = cachedByObject(({ object: { metadata, spec } }: Manifest) 
 
 function planFaults(manifest: Manifest): readonly Fault[] {
   const [{ object }, decoded] = [manifest, planIn(manifest)]
-  const spec = decoded.ok ? decoded.plan.spec : readableFields(object['spec'])
+  const spec = decoded.is === 'Ok' ? decoded.plan.spec : readableFields(object['spec'])
   const timeout = drainTimeoutMs(spec.drain ?? {})
   const selector = selectorFaults(['spec', 'nodeSelector'], spec.nodeSelector)
   return [
-    ...(decoded.ok ? [] : issueFaults(planSpecSchema.safeParse(object['spec']).error)),
+    ...(decoded.is === 'Ok' ? [] : issueFaults(planSpecSchema.safeParse(object['spec']).error)),
     ...specFaults(spec),
     ...selector,
-    ...(decoded.ok && selector.length === 0 ? nameFaults(decoded.plan) : []),
-    ...(decoded.ok ? annotationFaults(decoded.plan) : []),
-    ...(timeout.ok ? [] : [{ path: ['spec', 'drain', 'timeout'], message: timeout.error }]),
+    ...(decoded.is === 'Ok' && selector.length === 0 ? nameFaults(decoded.plan) : []),
+    ...(decoded.is === 'Ok' ? annotationFaults(decoded.plan) : []),
+    ...(timeout.is === 'Ok'
+      ? []
+      : [{ path: ['spec', 'drain', 'timeout'], message: timeout.error }]),
   ]
 }
 
@@ -131,7 +133,7 @@ function channelFix(channel: string, image: string): string | undefined {
 
 function policySpecFaults(object: JsonObject): readonly Fault[] {
   const view = decodePolicy(object)
-  if (view?.ok === true) return policyFaults(view.policy)
+  if (view?.is === 'Ok') return policyFaults(view.policy)
   const textIn = (window: Json, key: string) => {
     const value = valueAt(window, [key])
     return typeof value === 'string' ? { [key]: value } : {}

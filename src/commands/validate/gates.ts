@@ -12,8 +12,8 @@ const STORAGE_SYSTEMS = [
 ] as const
 
 function isAbout(check: GateCheck, system: (typeof STORAGE_SYSTEMS)[number]): boolean {
-  if (check.kind === 'prometheus') return system.metric.test(check.query)
-  if (check.kind !== 'object') return false
+  if (check.is === 'prometheus') return system.metric.test(check.query)
+  if (check.is !== 'object') return false
   // The pods of a DaemonSet stay on a drained node.
   const isOwnWorkload = check.namespace === system.namespace && check.of !== 'DaemonSet'
   return isOwnWorkload || check.apiVersion.startsWith(`${system.group}/`)

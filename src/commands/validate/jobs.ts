@@ -80,7 +80,7 @@ function labelFaults(plan: Plan): readonly Fault[] {
 
 function timeoutFaults({ spec: { drain = {} } }: Plan): readonly Fault[] {
   const [timeout, text] = [drainTimeoutMs(drain), String(drain.timeout)]
-  if (!timeout.ok || (timeout.ms ?? 1000) >= 1000 || !/^\d+$/.test(text)) return []
+  if (timeout.is === 'Failed' || (timeout.ms ?? 1000) >= 1000 || !/^\d+$/.test(text)) return []
   const problem = `a number without a unit is in nanoseconds, so every drain times out at once`
   return [faultAt(['spec', 'drain', 'timeout'], problem, `For seconds, use "${text}s"`)]
 }

@@ -58,7 +58,7 @@ export function review(
 }
 
 const policyOf = (selected: Selected): RolloutPolicy | undefined =>
-  selected.ok ? selected.policy : undefined
+  selected.is === 'Ok' ? selected.policy : undefined
 
 function reviewNamespace(
   named: readonly NamedPlan[],
@@ -79,14 +79,14 @@ function reviewNamespace(
   }
   const inUse = new Set(
     rollouts.flatMap(({ selected }) =>
-      selected.ok
+      selected.is === 'Ok'
         ? [selected.policy]
-        : selected.contenders.map((contender) => contender.ok && contender.policy),
+        : selected.contenders.map((contender) => contender.is === 'Ok' && contender.policy),
     ),
   )
   // A Plan or policy that cannot be read may be the reason why a policy or a rule is not in use.
-  const isKnown = plans.length === named.length && policies.every(({ ok }) => ok)
-  const governed = isKnown ? rollouts.filter(({ selected }) => selected.ok) : []
+  const isKnown = plans.length === named.length && policies.every(({ is }) => is === 'Ok')
+  const governed = isKnown ? rollouts.filter(({ selected }) => selected.is === 'Ok') : []
   const plansOf = (policy: RolloutPolicy): readonly Plan[] =>
     governed.flatMap((entry) => (entry.policy === policy ? entry.plan : []))
   const usage = (view: ReadablePolicy): readonly ValidationFinding[] => {
@@ -107,14 +107,14 @@ function reviewNamespace(
       about('Plan', rollout.plan.metadata, [
         ...planProblems(rollout.plan),
         ...conflict(rollout.selected),
-        ...orderProblems(rollout, all, rollout.selected.ok),
+        ...orderProblems(rollout, all, rollout.selected.is === 'Ok'),
         ...planWindowProblems(rollout.plan, rollout.policy, nowMs),
-        ...(rollout.selected.ok ? planReleaseProblems(rollout, governed) : []),
+        ...(rollout.selected.is === 'Ok' ? planReleaseProblems(rollout, governed) : []),
       ]),
     ),
     ...restartProblems(rollouts, scriptsOf),
     ...policies.flatMap((view) =>
-      view.ok
+      view.is === 'Ok'
         ? about('RolloutPolicy', view.policy.metadata, [
             ...usage(view),
             ...safeguardProblems(view.policy),
@@ -145,11 +145,11 @@ function planProblems(plan: Plan): readonly ValidationFinding[] {
 
 /** A policy that cannot be read counts as matching, but is reported for its own errors. */
 const conflict = (selected: Selected): readonly ValidationFinding[] =>
-  selected.ok || selected.contenders.filter(({ ok }) => ok).length < 2
+  selected.is === 'Ok' || selected.contenders.filter(({ is }) => is === 'Ok').length < 2
     ? []
     : [{ code: 'PolicyConflict', path: ['metadata', 'name'], message: selected.blocker.message }]
 
-type ReadablePolicy = Extract<PolicyView, { ok: true }>
+type ReadablePolicy = Extract<PolicyView, { is: 'Ok' }>
 
 const NAME = ['metadata', 'name']
 

@@ -23,7 +23,7 @@ const WITHOUT_MASTER = 34
 
 function requirementsOf({ spec }: Plan): readonly Requirement[] {
   const compiled = compileLabelSelector(spec.nodeSelector)
-  return compiled.ok ? compiled.selector.requirements : []
+  return compiled.is === 'Ok' ? compiled.selector.requirements : []
 }
 
 /** Whether the requirements for a label admit that value. Undefined stands for no label. */

@@ -164,7 +164,7 @@ function reviewed(
   const applied = groupedBy([...byKey.values()], ({ kind }) => kind)
   const plans = (applied.get('Plan') ?? []).map(({ namespace, name, manifest }) => {
     const decoded = planIn(manifest)
-    if (!decoded.ok) return { namespace, name, plan: undefined }
+    if (decoded.is === 'Failed') return { namespace, name, plan: undefined }
     const { plan } = decoded
     return { namespace, name, plan: { ...plan, metadata: { ...plan.metadata, namespace } } }
   })

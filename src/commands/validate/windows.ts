@@ -24,7 +24,7 @@ export function policyWindowProblems(
   nowMs: number,
 ): readonly ValidationFinding[] {
   const read = calendarOf(policy)
-  if (!read.ok) return []
+  if (read.is === 'Failed') return []
   const { calendar } = read
   const never = calendar.windows.flatMap(({ cron, zone }, index) =>
     nextOccurrence(cron, zone, nowMs) === undefined
@@ -80,7 +80,7 @@ export function planWindowProblems(
   nowMs: number,
 ): readonly ValidationFinding[] {
   const parsed = window && parseWindow(window)
-  if (window === undefined || parsed?.ok !== true) return []
+  if (window === undefined || parsed?.is !== 'Ok') return []
   const path = ['spec', 'window']
   if (parsed.window.days.size === 0)
     return withCode('WindowNeverOpens', [
@@ -108,7 +108,7 @@ function withoutOverlap(
   nowMs: number,
 ): readonly ValidationFinding[] {
   const read = calendarOf(policy)
-  if (!read.ok) return []
+  if (read.is === 'Failed') return []
   const calendar = { ...read.calendar, exclusions: [] }
   const openings = openingsOf(window, calendar)
   // A policy that never opens is reported by itself.

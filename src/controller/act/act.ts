@@ -53,7 +53,7 @@ export function createAct(options: ActOptions): Act {
       log.info('step completed', {
         reconcileID,
         about: step.about,
-        actions: step.actions.map((action) => action.do),
+        actions: step.actions.map((action) => action.is),
       })
     } catch (error) {
       if (isPermanentError(error) && current !== undefined)
@@ -69,7 +69,7 @@ export function createAct(options: ActOptions): Act {
       const fields = {
         reconcileID,
         about: step.about,
-        actions: step.actions.map((action) => action.do),
+        actions: step.actions.map((action) => action.is),
         error: messageOf(error),
         waitMs: Math.round(waitMs),
       }
@@ -93,9 +93,9 @@ export function createAct(options: ActOptions): Act {
       let confirming = busy.has(CONFIRMING)
       for (const step of steps) {
         if (busy.has(step.about) || busy.size >= MAX_CONCURRENT_STEPS || !leading()) continue
-        if (step.actions.every((action) => action.do === 'event')) {
+        if (step.actions.every((action) => action.is === 'event')) {
           // Events change nothing that a decision uses, so no new reconcile is needed.
-          for (const action of step.actions) if (action.do === 'event') recordEvent(options, action)
+          for (const action of step.actions) if (action.is === 'event') recordEvent(options, action)
           continue
         }
         const until = delays.until(step, now) ?? (step.canWait ? bursts.endsAt(now) : undefined)
@@ -105,7 +105,7 @@ export function createAct(options: ActOptions): Act {
         }
         // Claims of several Plans are made one after the other, because each must see the others.
         const claims = step.actions.some(
-          (action) => action.do === 'writeStatus' && action.confirm.length > 0,
+          (action) => action.is === 'writeStatus' && action.confirm.length > 0,
         )
         if (claims && confirming) continue
         if (claims) confirming = true
@@ -125,7 +125,7 @@ export function createAct(options: ActOptions): Act {
  * The default manifests lack the permission to take kured's lock, so the message names the
  * component that grants it.
  */
-const remedy = ({ do: what }: Action, error: ApiError): string =>
+const remedy = ({ is: what }: Action, error: ApiError): string =>
   what === 'lockKured' && isForbidden(error) && !isAdmissionDenied(error)
     ? '; grant the permission with: kubectl apply -k manifests/components/kured'
     : ''

@@ -96,7 +96,7 @@ export function createConfirm(client: Client, cluster: () => ClusterState): Conf
     async start(plan, node, quorum) {
       let now = cluster()
       const record = now.nodes.find((view) => view.name === node)?.record
-      const hash = record?.ok === true ? (record.record.work?.hash ?? '') : ''
+      const hash = record?.is === 'Ok' ? (record.record.work?.hash ?? '') : ''
       if (quorum) {
         const [namespace = '', name] = plan.split('/')
         const fresh = planView(await client.get<JsonObject>(`${plansPath(namespace)}/${name}`))

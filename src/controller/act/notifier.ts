@@ -78,7 +78,7 @@ export function createNotifier(options: NotifierOptions): Notifier {
       head.attempts += 1
       const result = await limit(postNotification, options, head.notice, head.target)
       if (signal.aborted) return
-      if (result.kind === 'failed' && clock.mono() - head.since < GIVE_UP_MS) {
+      if (result.is === 'failed' && clock.mono() - head.since < GIVE_UP_MS) {
         head.state = 'waiting'
         metrics.notified('retried')
         reportFailure(options, head, result.why, true)
@@ -87,11 +87,11 @@ export function createNotifier(options: NotifierOptions): Notifier {
         continue
       }
       queue.shift()
-      metrics.notified(result.kind)
-      if (result.kind === 'failed') reportFailure(options, head, result.why, false)
+      metrics.notified(result.is)
+      if (result.is === 'failed') reportFailure(options, head, result.why, false)
       else backoff.reset()
-      if (result.kind === 'refused') reportFailure(options, head, result.why, false)
-      if (result.kind === 'sent')
+      if (result.is === 'refused') reportFailure(options, head, result.why, false)
+      if (result.is === 'sent')
         log.info('webhook notification sent', {
           about: head.notice.message.id,
           field: head.target.field,

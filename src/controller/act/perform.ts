@@ -26,7 +26,7 @@ import { type ActionOf, isPermanentError, WRITE_TIMEOUT_MS, type WriteContext } 
 
 export async function perform(context: WriteContext, action: Action): Promise<void> {
   const { process, client, leaderCache, confirm } = context
-  switch (action.do) {
+  switch (action.is) {
     case 'writeStatus':
       return writePlanStatus(context, action)
     case 'writePolicyStatus':
@@ -44,7 +44,7 @@ export async function perform(context: WriteContext, action: Action): Promise<vo
     case 'lockKured':
       leaderCache.answers.set(questionKey({ kind: 'kured', about: 'lock' }), {
         at: process.clock.mono(),
-        ok: true,
+        is: 'Ok',
         value: await writeKured(client, action.daemonSet, action, WRITE_TIMEOUT_MS),
       })
       return

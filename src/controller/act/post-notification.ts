@@ -46,12 +46,12 @@ async function post(
     const url = await urlOf(sender, target, policy.namespace)
     const body = bodyOf(target.format, message, summary)
     const { status, headers } = await outside.post(url, body, TIMEOUT_MS, sender.signal)
-    if (status >= 200 && status < 300) return { kind: 'sent' }
+    if (status >= 200 && status < 300) return { is: 'sent' }
     const again = status >= 500 || RETRIED_STATUS.has(status)
     const afterMs = parseRetryAfter(headers['retry-after'], clock.wall())
-    return { kind: again ? 'failed' : 'refused', why: `HTTP status ${status}`, afterMs }
+    return { is: again ? 'failed' : 'refused', why: `HTTP status ${status}`, afterMs }
   } catch (error) {
-    return { kind: 'failed', why: reasonFor(error, target) }
+    return { is: 'failed', why: reasonFor(error, target) }
   }
 }
 
@@ -60,7 +60,7 @@ async function urlOf(
   to: Destination,
   namespace: string,
 ): Promise<string> {
-  if (to.kind === 'url') return to.url
+  if (to.is === 'url') return to.url
   const url = (
     await readSecretKey(client, namespace, to, { retries: 0, timeoutMs: TIMEOUT_MS, signal })
   ).trim()
@@ -72,7 +72,7 @@ async function urlOf(
 /** Returns why nothing was sent, without the URL. */
 function reasonFor(error: unknown, to: Destination): string {
   if (error instanceof UnusableSecret) return error.message
-  if (error instanceof ApiError && to.kind === 'secret')
+  if (error instanceof ApiError && to.is === 'secret')
     return `cannot read Secret ${to.name}: HTTP status ${error.status}`
   if (!(error instanceof TransportError)) return 'the request failed'
   const cause = codeOf(error.cause)

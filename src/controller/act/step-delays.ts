@@ -83,7 +83,7 @@ export function createStepDelays({ clock, random }: Process, nodes: Caches['node
    */
   function afterSuccess(step: Step): number {
     // Evictions have their own retry interval, and a refused one is meant to recur unchanged.
-    const last = step.actions.some((action) => action.do === 'evict')
+    const last = step.actions.some((action) => action.is === 'evict')
       ? undefined
       : repeats.get(step.about)
     if (last === undefined || last.signature !== signatureOf(step)) return NO_WAIT
@@ -147,7 +147,7 @@ export function createStepDelays({ clock, random }: Process, nodes: Caches['node
 
 const NO_WAIT = Number.NEGATIVE_INFINITY
 
-const nodePatchOf = (step: Step) => step.actions.find((action) => action.do === 'patchNode')
+const nodePatchOf = (step: Step) => step.actions.find((action) => action.is === 'patchNode')
 
 /** Returns the resource versions that the step expects; undefined when it expects none. */
 function versionsOf(step: Step): string | undefined {

@@ -11,7 +11,7 @@ export function stepSubjectOf(
   { plans, nodes, jobs, pods }: Pick<Caches, 'plans' | 'nodes' | 'jobs' | 'pods'>,
 ): Omit<WriteError, 'blocker'> {
   const node = nodes.get(step.about)?.name
-  switch (action.do) {
+  switch (action.is) {
     case 'writePolicyStatus':
       return { plan: undefined, node: undefined }
     case 'writeStatus':

@@ -49,11 +49,11 @@ export function createWebhookTester(options: WebhookTesterOptions): Notifier {
 }
 
 const resultOf = ({ field, format }: WebhookTarget, result: PostResult): WebhookResult =>
-  result.kind === 'sent'
+  result.is === 'sent'
     ? { field, format, result: 'Accepted', message: '' }
     : {
         field,
         format,
-        result: result.kind === 'refused' ? 'Refused' : 'Failed',
+        result: result.is === 'refused' ? 'Refused' : 'Failed',
         message: result.why,
       }

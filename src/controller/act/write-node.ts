@@ -12,7 +12,7 @@ export async function sendNodePatch(
 ): Promise<void> {
   const { client, caches } = context
   const inProgressLabel =
-    action.do === 'patchNode'
+    action.is === 'patchNode'
       ? { [LABEL_IN_FLIGHT]: action.record.work === undefined ? null : 'true' }
       : {}
   const patch = {
@@ -20,7 +20,7 @@ export async function sendNodePatch(
       uid: action.uid,
       resourceVersion: action.resourceVersion,
       labels: { ...action.labels, ...inProgressLabel },
-      ...(action.do === 'patchNode'
+      ...(action.is === 'patchNode'
         ? {
             annotations: {
               [ANNOTATION_RECORD]: formatRecord(action.record),
@@ -29,7 +29,7 @@ export async function sendNodePatch(
           }
         : {}),
     },
-    ...(action.do === 'patchNode' && action.unschedulable !== undefined
+    ...(action.is === 'patchNode' && action.unschedulable !== undefined
       ? { spec: { unschedulable: action.unschedulable ? true : null } }
       : {}),
   }

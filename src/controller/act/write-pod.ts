@@ -81,8 +81,8 @@ export async function changeAttachment(
   { client, leaderCache }: WriteContext,
   action: ActionOf<'detachPod' | 'retirePod' | 'reattachPod'>,
 ): Promise<void> {
-  if (action.do === 'detachPod') await sendDetach(client, action.pod, action.deployment)
-  else if (action.do === 'retirePod') await sendRetire(client, action.pod, action.labels)
+  if (action.is === 'detachPod') await sendDetach(client, action.pod, action.deployment)
+  else if (action.is === 'retirePod') await sendRetire(client, action.pod, action.labels)
   else await sendReattach(client, action.pod)
   leaderCache.answers.delete(questionKey({ kind: 'workload', about: action.workload }))
 }

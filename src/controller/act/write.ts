@@ -29,7 +29,7 @@ export interface WriteContext {
   readonly pruned: (repaired: () => void) => void
 }
 
-export type ActionOf<Kind extends Action['do']> = Extract<Action, { do: Kind }>
+export type ActionOf<Kind extends Action['is']> = Extract<Action, { is: Kind }>
 
 /**
  * Shorter than the time between the renew deadline and the Lease's expiry, so that a write is

@@ -139,10 +139,10 @@ async function findObject(client: Client, crd: string, version: string): Promise
       const found = items.find(({ metadata }) => !builtIn.includes(metadata.name ?? ''))
       if (found === undefined) continue
       const { namespace, name = '' } = found.metadata
-      return { state: 'Exist', example: namespace ? `${namespace}/${name}` : name }
+      return { is: 'Exist', example: namespace ? `${namespace}/${name}` : name }
     }
-    return { state: 'None' }
+    return { is: 'None' }
   } catch (error) {
-    return { state: 'Unreadable', why: messageOf(error) }
+    return { is: 'Unreadable', why: messageOf(error) }
   }
 }

@@ -46,10 +46,10 @@ export function channelReader({
         metrics.channelPolled('error')
         throw error
       }
-      metrics.channelPolled(answer.ok ? 'resolved' : 'refused')
+      metrics.channelPolled(answer.is === 'Ok' ? 'resolved' : 'refused')
       if (withdrawn.length > 0)
-        return { version: answer.ok ? answer.version : undefined, withdrawn }
-      if (!answer.ok) throw new Error(bounded(answer.error, MAX_ERROR_LENGTH))
+        return { version: answer.is === 'Ok' ? answer.version : undefined, withdrawn }
+      if (answer.is === 'Failed') throw new Error(bounded(answer.error, MAX_ERROR_LENGTH))
       return answer.version
     },
   }

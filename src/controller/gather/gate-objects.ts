@@ -12,21 +12,21 @@ const MAX_SHOWN = 80
 export function evaluateObjects(check: ObjectCheck, objects: readonly JsonObject[]): GateSeen {
   if (objects.length === 0)
     return {
-      kind: 'verdict',
+      is: 'verdict',
       met: false,
       message: `no object of kind ${check.of} matches the label selector`,
     }
   for (const object of objects) {
     for (const expectation of check.expect) {
       const mismatch =
-        expectation.kind === 'condition'
+        expectation.is === 'condition'
           ? conditionMismatch(expectation, object)
           : pathMismatch(expectation, object)
       if (mismatch !== undefined)
-        return { kind: 'verdict', met: false, message: `${nameOf(check, object)}: ${mismatch}` }
+        return { is: 'verdict', met: false, message: `${nameOf(check, object)}: ${mismatch}` }
     }
   }
-  return { kind: 'verdict', met: true, message: '' }
+  return { is: 'verdict', met: true, message: '' }
 }
 
 function nameOf({ of }: ObjectCheck, object: JsonObject): string {
@@ -35,7 +35,7 @@ function nameOf({ of }: ObjectCheck, object: JsonObject): string {
 }
 
 function conditionMismatch(
-  wanted: Extract<Expectation, { kind: 'condition' }>,
+  wanted: Extract<Expectation, { is: 'condition' }>,
   object: JsonObject,
 ): string | undefined {
   const status = (object['status'] ?? {}) as { conditions?: unknown; observedGeneration?: unknown }
@@ -58,7 +58,7 @@ function conditionMismatch(
 }
 
 function pathMismatch(
-  { path, operator, values }: Extract<Expectation, { kind: 'path' }>,
+  { path, operator, values }: Extract<Expectation, { is: 'path' }>,
   object: JsonObject,
 ): string | undefined {
   const found = valuesAt(object, path)

@@ -10,8 +10,8 @@ const MAX_BODY_BYTES = 64 * 1024
 const MAX_TEXT = 200
 
 export type QueryAnswer =
-  | { readonly ok: true; readonly seen: GateSeen }
-  | { readonly ok: false; readonly error: string }
+  | { readonly is: 'Ok'; readonly seen: GateSeen }
+  | { readonly is: 'Failed'; readonly error: string }
 
 export const queryURL = ({ url, query }: PrometheusCheck): string =>
   `${url}/api/v1/query?${new URLSearchParams({ query }).toString()}`
@@ -20,7 +20,7 @@ export function readAnswer(
   check: PrometheusCheck,
   { status, statusLine, body }: OutsideResponse,
 ): QueryAnswer {
-  const fail = (error: string): QueryAnswer => ({ ok: false, error })
+  const fail = (error: string): QueryAnswer => ({ is: 'Failed', error })
   if (Buffer.byteLength(body) >= MAX_BODY_BYTES)
     return fail(
       'the response from Prometheus is too large (64 KiB or more); change the query to ' +
@@ -74,14 +74,14 @@ function evaluateSamples(
   samples: readonly Sample[],
 ): QueryAnswer | undefined {
   const verdict = (met: boolean, message = ''): QueryAnswer => ({
-    ok: true,
-    seen: { kind: 'verdict', met, message },
+    is: 'Ok',
+    seen: { is: 'verdict', met, message },
   })
   if (samples.length === 0)
     return emptyIs === 'Pass'
       ? verdict(true)
       : {
-          ok: false,
+          is: 'Failed',
           error:
             'the query returned no data; to accept an empty result, set prometheus.emptyIs ' +
             'to Pass in the RolloutPolicy',

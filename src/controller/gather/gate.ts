@@ -85,7 +85,7 @@ export function createEvaluateGate(process: Process, client: Client): EvaluateGa
       ({ status }) => status?.phase !== 'Succeeded' && status?.phase !== 'Failed',
     )
     return {
-      kind: 'pods',
+      is: 'pods',
       pods: active.map(({ metadata, spec }) => ({
         namespace: metadata?.namespace ?? '',
         name: metadata?.name ?? '',
@@ -99,7 +99,7 @@ export function createEvaluateGate(process: Process, client: Client): EvaluateGa
     selector: ObjectCheck['selector'],
   ): Promise<readonly T[]> {
     const compiled = compileLabelSelector(selector)
-    if (!compiled.ok) throw new Error(compiled.error)
+    if (compiled.is === 'Failed') throw new Error(compiled.error)
     const labelSelector = formatSelector(compiled.selector)
     const query = labelSelector === '' ? {} : { labelSelector }
     const found = await readBoundedList<T>(client, path, { ...READ, ...LIMITS, query })
@@ -132,7 +132,7 @@ export function createEvaluateGate(process: Process, client: Client): EvaluateGa
       check,
       await process.outside.get(queryURL(check), headers, READ.timeoutMs ?? 0, neverAborted, ca),
     )
-    if (!answer.ok) throw new Error(answer.error)
+    if (answer.is === 'Failed') throw new Error(answer.error)
     return answer.seen
   }
 
@@ -146,7 +146,7 @@ export function createEvaluateGate(process: Process, client: Client): EvaluateGa
   }
 
   return (check, namespace) => {
-    switch (check.kind) {
+    switch (check.is) {
       case 'object':
         return checkObjects(check)
       case 'podsAbsent':

@@ -127,12 +127,12 @@ export function createGather(
   async function read(question: Question): Promise<Fresh<unknown>> {
     const at = clock.mono()
     try {
-      return { at, ok: true, value: await readerOf(question).read(question) }
+      return { at, is: 'Ok', value: await readerOf(question).read(question) }
     } catch (error) {
       log.debug('cannot read data that the rollout needs, will retry', { error })
       return {
         at,
-        ok: false,
+        is: 'Failed',
         error: messageOf(error),
         refused: isRefusal(error),
         ...(error instanceof UnusableSecret ? { needsOperator: true } : {}),
@@ -208,7 +208,7 @@ export function createGather(
             inProgress.delete(key)
             reads.set(key, {
               at: now,
-              failures: answer.ok ? 0 : (last?.failures ?? 0) + 1,
+              failures: answer.is === 'Ok' ? 0 : (last?.failures ?? 0) + 1,
               wantedAt: now,
             })
             fetched()

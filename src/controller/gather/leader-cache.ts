@@ -67,7 +67,7 @@ export function expireDrains(
   for (const [key, answer] of answers)
     if (
       key.startsWith('drain ') &&
-      answer.ok &&
+      answer.is === 'Ok' &&
       (answer.value as DrainView).pods.some(({ metadata }) => metadata?.uid === podUID)
     )
       expired.add(key)
@@ -116,4 +116,6 @@ export function updateLeaderCache(
 }
 
 const webhooksOf = (view: PolicyView): readonly string[] =>
-  view.ok ? view.policy.spec.notify.map(({ to }) => webhookKey(view.policy.metadata.uid, to)) : []
+  view.is === 'Ok'
+    ? view.policy.spec.notify.map(({ to }) => webhookKey(view.policy.metadata.uid, to))
+    : []

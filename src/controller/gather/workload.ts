@@ -110,12 +110,11 @@ export function workloadReader({ client, process: { clock } }: Sources): Reader<
           query: { fieldSelector: `metadata.name=${name}` },
         }),
       )
-      if (found === 'Forbidden') return { state: 'Forbidden', why: forbiddenText(resource) }
+      if (found === 'Forbidden') return { is: 'Forbidden', why: forbiddenText(resource) }
       const [raw] = found.items
-      if (raw === undefined || raw.metadata?.deletionTimestamp !== undefined)
-        return { state: 'Gone' }
+      if (raw === undefined || raw.metadata?.deletionTimestamp !== undefined) return { is: 'Gone' }
       const selector = compileLabelSelector(raw.spec?.selector)
-      if (!selector.ok) throw new Error(selector.error)
+      if (selector.is === 'Failed') throw new Error(selector.error)
 
       const { readyReplicas: ready = 0, replicas = 0 } = raw.status ?? {}
       const isLarge = ready > MAX_LISTED_PODS && !listsAll
@@ -165,7 +164,7 @@ export function presentWorkload(
     (condition) => condition.type === 'ReplicaFailure' && condition.status === 'True',
   )
   return {
-    state: 'Present',
+    is: 'Present',
     ref: { namespace, name, uid },
     desired: replicas,
     isAddOn: originOf(metadata) === 'Release',

@@ -10,23 +10,26 @@ import { parseIntOrPercent } from '../../kube/objects/int-or-percent.ts'
 export interface SettingKind<T> {
   /** For the documentation. */
   readonly name: string
-  read(text: string): { readonly ok: T } | { readonly expected: string }
+  read(
+    text: string,
+  ): { readonly is: 'Ok'; readonly value: T } | { readonly is: 'Failed'; readonly expected: string }
 }
 
-export const anyText: SettingKind<string> = { name: 'text', read: (value) => ({ ok: value }) }
+export const anyText: SettingKind<string> = { name: 'text', read: (value) => ({ is: 'Ok', value }) }
 
 export const optionalText: SettingKind<string | undefined> = {
   name: 'text',
-  read: (value) => ({ ok: value === '' ? undefined : value }),
+  read: (value) => ({ is: 'Ok', value: value === '' ? undefined : value }),
 }
 
 /** Accepts the same values as Go's strconv.ParseBool. */
 export const bool: SettingKind<boolean> = {
   name: 'true or false',
   read(value) {
-    if (['1', 't', 'T', 'true', 'True', 'TRUE'].includes(value)) return { ok: true }
-    if (['0', 'f', 'F', 'false', 'False', 'FALSE'].includes(value)) return { ok: false }
-    return { expected: 'true or false' }
+    if (['1', 't', 'T', 'true', 'True', 'TRUE'].includes(value)) return { is: 'Ok', value: true }
+    if (['0', 'f', 'F', 'false', 'False', 'FALSE'].includes(value))
+      return { is: 'Ok', value: false }
+    return { is: 'Failed', expected: 'true or false' }
   },
 }
 
@@ -37,7 +40,7 @@ export function oneOf<T extends string>(words: readonly T[]): SettingKind<T> {
     name: expected,
     read(value) {
       const word = words.find((candidate) => candidate.toLowerCase() === value.trim().toLowerCase())
-      return word === undefined ? { expected } : { ok: word }
+      return word === undefined ? { is: 'Failed', expected } : { is: 'Ok', value: word }
     },
   }
 }
@@ -50,7 +53,9 @@ export function integerWithin(min: number, max: number): SettingKind<number> {
     read(value) {
       const number = /^[+-]?\d+$/.test(value) ? Number(value) : Number.NaN
       // Turns -0, which prints differently, into 0.
-      return number >= min && number <= max ? { ok: number === 0 ? 0 : number } : { expected }
+      return number >= min && number <= max
+        ? { is: 'Ok', value: number === 0 ? 0 : number }
+        : { is: 'Failed', expected }
     },
   }
 }
@@ -69,8 +74,10 @@ export function duration(above: number, parse = parseDurationWithDays): SettingK
     name: 'duration',
     read(value) {
       const parsed = parse(value)
-      const ms = parsed.ok ? durationToMs(parsed.ns) : Number.NaN
-      return parsed.ok && ms > above && !value.startsWith('-') ? { ok: ms } : { expected }
+      const ms = parsed.is === 'Ok' ? durationToMs(parsed.ns) : Number.NaN
+      return parsed.is === 'Ok' && ms > above && !value.startsWith('-')
+        ? { is: 'Ok', value: ms }
+        : { is: 'Failed', expected }
     },
   }
 }
@@ -79,11 +86,11 @@ export function duration(above: number, parse = parseDurationWithDays): SettingK
 export const intOrPercent: SettingKind<string | undefined> = {
   name: 'number or percentage',
   read(value) {
-    if (value === '') return { ok: undefined }
+    if (value === '') return { is: 'Ok', value: undefined }
     const parsed = parseIntOrPercent(value)
-    return parsed.ok
-      ? { ok: value.trim() }
-      : { expected: 'an integer or a percentage from 0% to 100%' }
+    return parsed.is === 'Ok'
+      ? { is: 'Ok', value: value.trim() }
+      : { is: 'Failed', expected: 'an integer or a percentage from 0% to 100%' }
   },
 }
 
@@ -91,11 +98,11 @@ export const intOrPercent: SettingKind<string | undefined> = {
 export const namespaces: SettingKind<readonly string[] | undefined> = {
   name: 'namespaces',
   read(value) {
-    if (value === '') return { ok: undefined }
+    if (value === '') return { is: 'Ok', value: undefined }
     const names = value.split(',').map((name) => name.trim())
     return names.every((name) => /^[a-z0-9][-a-z0-9]*$/.test(name))
-      ? { ok: names }
-      : { expected: 'a comma-separated list of namespaces' }
+      ? { is: 'Ok', value: names }
+      : { is: 'Failed', expected: 'a comma-separated list of namespaces' }
   },
 }
 
@@ -105,7 +112,7 @@ export const namespacedName: SettingKind<{ readonly namespace: string; readonly 
   read(value) {
     const [, namespace, name] = /^([a-z0-9][-a-z0-9]*)\/([a-z0-9][-.a-z0-9]*)$/.exec(value) ?? []
     return namespace === undefined || name === undefined
-      ? { expected: 'in the form NAMESPACE/NAME' }
-      : { ok: { namespace, name } }
+      ? { is: 'Failed', expected: 'in the form NAMESPACE/NAME' }
+      : { is: 'Ok', value: { namespace, name } }
   },
 }

@@ -104,7 +104,7 @@ function valueOf<T>(
   const given = flag ?? env[row.env]
   if (given !== undefined && (given !== '' || row.emptyCounts === true)) {
     const read = row.kind.read(given)
-    if ('ok' in read) return read.ok
+    if (read.is === 'Ok') return read.value
     const source = flag === undefined ? row.env : `--${row.flag}`
     const outcome = row.default === '' ? 'ignoring it' : `using the default, ${row.default}`
     warnings.push(
@@ -112,7 +112,7 @@ function valueOf<T>(
     )
   }
   const fallback = row.kind.read(row.default)
-  if ('ok' in fallback) return fallback.ok
+  if (fallback.is === 'Ok') return fallback.value
   throw new DroverError('Defect', `cannot parse the default of ${row.env}`, { retry: 'never' })
 }
 

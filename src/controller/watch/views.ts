@@ -332,7 +332,7 @@ export function planView(raw: JsonObject): PlanView | undefined {
     resourceVersion: metadata.resourceVersion ?? '',
   }
   const decoded = decodePlan(raw)
-  if (!decoded.ok)
+  if (decoded.is === 'Failed')
     return { ...about, plan: undefined, error: decoded.error, ...readableStatus(raw) }
   const { status } = decoded.plan
   const plan = { ...decoded.plan, status: decodeQueued(status, status.nodeCounts?.failed ?? 0) }

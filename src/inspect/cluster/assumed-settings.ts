@@ -21,7 +21,7 @@ export async function readAssumedSettings(client: Client, own: Settings): Promis
     attempt("the controller's Lease", readLeaderDefaults(client, own)),
     isInstalled(client, own.namespace),
   ])
-  const published = leader.ok ? leader.value : undefined
+  const published = leader.is === 'Ok' ? leader.value : undefined
   // SUC has a Lease of the same name, and Drover's CRDs can be there without a controller.
   if (hasDrover && published?.hasLease !== false) {
     const settings = withLeaderDefaults(own, published)
@@ -29,7 +29,7 @@ export async function readAssumedSettings(client: Client, own: Settings): Promis
   }
   const mayBeSuc = hasDrover
     ? valuesOf(await attempt('Plans', listPlans(client, own.namespace))).length > 0
-    : published?.hasLease || (await attempt('Plans', client.get(PLAN_PATH_PREFIX))).ok
+    : published?.hasLease || (await attempt('Plans', client.get(PLAN_PATH_PREFIX))).is === 'Ok'
   if (mayBeSuc) return { settings: withLeaderDefaults(own, published), controller: 'Suc' }
   const settings = withLeaderDefaults({ ...own, ...INSTALL_DEFAULTS }, published)
   return { settings, controller: 'None' }

@@ -2,10 +2,10 @@
 import { messageOf } from '../../base/errors.ts'
 import { isForbidden, isNotFound } from '../../kube/client/api-error.ts'
 
-export type Read<T> = { readonly ok: true; readonly value: T } | FailedRead
+export type Read<T> = { readonly is: 'Ok'; readonly value: T } | FailedRead
 
 interface FailedRead {
-  readonly ok: false
+  readonly is: 'Failed'
   /** `Absent`: the API server has no such object, or does not serve the resource. */
   readonly cause: 'Absent' | 'Forbidden' | 'Error'
   readonly why: string
@@ -13,7 +13,7 @@ interface FailedRead {
 
 function failedRead(what: string, error: unknown): FailedRead {
   const failed = (cause: FailedRead['cause'], detail: string): FailedRead => ({
-    ok: false,
+    is: 'Failed',
     cause,
     why: `cannot read ${what}: ${detail}`,
   })
@@ -25,19 +25,21 @@ function failedRead(what: string, error: unknown): FailedRead {
 /** Never rejects. */
 export async function attempt<T>(what: string, reading: Promise<T>): Promise<Read<T>> {
   try {
-    return { ok: true, value: await reading }
+    return { is: 'Ok', value: await reading }
   } catch (error) {
     return failedRead(what, error)
   }
 }
 
-export const isAbsent = (read: Read<unknown>): boolean => !read.ok && read.cause === 'Absent'
+export const isAbsent = (read: Read<unknown>): boolean =>
+  read.is === 'Failed' && read.cause === 'Absent'
 
-export const valuesOf = <T>(read: Read<readonly T[]>): readonly T[] => (read.ok ? read.value : [])
+export const valuesOf = <T>(read: Read<readonly T[]>): readonly T[] =>
+  read.is === 'Ok' ? read.value : []
 
 /** Why the reads failed; undefined if none did. */
 export const failureOf = (...reads: readonly Read<unknown>[]): string | undefined =>
-  reads.flatMap((read) => (read.ok ? [] : [read.why])).join('; ') || undefined
+  reads.flatMap((read) => (read.is === 'Ok' ? [] : [read.why])).join('; ') || undefined
 
 /** Resolves with undefined if the caller lacks the permission. */
 export const unlessForbidden = <T>(reading: Promise<T>): Promise<T | undefined> =>

@@ -89,7 +89,7 @@ function lackOf(voters: readonly PlanView[]): RingEvidence['lacks'] {
 function troubleIn(view: PlanView): readonly string[] {
   if (view.plan === undefined) return []
   const { qualified = [], latestVersion, nodeCounts } = view.plan.status
-  const { health } = (view.state.ok && view.state.value) || {}
+  const { health } = (view.state.is === 'Ok' && view.state.value) || {}
   // The ring may have served these while this cluster was unreachable.
   const failing = [
     ...(health?.state === 'Degraded' ? [health.target] : []),
@@ -102,7 +102,8 @@ function troubleIn(view: PlanView): readonly string[] {
 }
 
 function blockedBy(view: PlanView): readonly string[] {
-  const { blocked = [] } = (view.plan !== undefined && view.state.ok && view.state.value) || {}
+  const { blocked = [] } =
+    (view.plan !== undefined && view.state.is === 'Ok' && view.state.value) || {}
   return blocked.map((version) => toReleaseForm(version.replace(/^v?/, 'v')))
 }
 

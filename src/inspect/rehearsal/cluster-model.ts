@@ -77,7 +77,7 @@ export class ClusterModel {
     this.lastingFaults = lastingFaults(start)
     this.acks = (start.policies ?? [])
       .flatMap((view) =>
-        view.ok ? [...view.policy.spec.hooks.before, ...view.policy.spec.hooks.after] : [],
+        view.is === 'Ok' ? [...view.policy.spec.hooks.before, ...view.policy.spec.hooks.after] : [],
       )
       .map(({ ackAnnotation }) => ackAnnotation)
     this.views = mayProtectWorkloads(start)
@@ -88,7 +88,7 @@ export class ClusterModel {
       pods: snapshot.pods,
       budgets: snapshot.budgets,
       freed: (start.policies ?? []).flatMap((view) =>
-        view.ok ? view.policy.spec.drain.freedByOperator : [],
+        view.is === 'Ok' ? view.policy.spec.drain.freedByOperator : [],
       ),
       stopMs: durations.stopMs,
       readyMs: durations.readyMs,
@@ -144,12 +144,15 @@ export class ClusterModel {
   apply(action: Action): boolean {
     const { objects, workloads, jobContext, cache } = this
     const { now } = this.clock
-    switch (action.do) {
+    switch (action.is) {
       case 'writeStatus':
         return this.writeStatus(action)
       case 'annotatePlan':
         return objects.updatePlan(`${action.plan.namespace}/${action.plan.name}`, ({ state }) => ({
-          state: { ok: true, value: asStored(action.state, state.ok ? state.value : undefined) },
+          state: {
+            is: 'Ok',
+            value: asStored(action.state, state.is === 'Ok' ? state.value : undefined),
+          },
         }))
       case 'writeHistory':
         this.annotatePlan(
@@ -164,7 +167,7 @@ export class ClusterModel {
         return true
       case 'lockKured': {
         const { kured } = this
-        if (kured?.ok === true && kured.value !== null)
+        if (kured?.is === 'Ok' && kured.value !== null)
           this.kured = { ...kured, value: { ...kured.value, lock: action.value ?? undefined } }
         return true
       }
@@ -216,7 +219,7 @@ export class ClusterModel {
     }
   }
 
-  private writeStatus(action: Extract<Action, { do: 'writeStatus' }>): boolean {
+  private writeStatus(action: Extract<Action, { is: 'writeStatus' }>): boolean {
     const rollout = { ref: action.plan, hash: action.status.latestHash ?? '' }
     for (const name of action.confirm) {
       const node = this.objects.nodes.get(name)
@@ -228,12 +231,12 @@ export class ClusterModel {
     })
   }
 
-  private patchNode(action: Extract<Action, { do: 'patchNode' | 'labelNode' }>): void {
+  private patchNode(action: Extract<Action, { is: 'patchNode' | 'labelNode' }>): void {
     const { objects, acks } = this
     const node = objects.nodes.get(action.node)
     if (node === undefined) return
     const labels: Record<string, string> = { ...node.labels, ...action.labels }
-    if (action.do === 'labelNode') return objects.updateNode(node.name, { labels })
+    if (action.is === 'labelNode') return objects.updateNode(node.name, { labels })
     const { unschedulable, hook, record } = action
     const { work } = recordOf(node)
     if (
@@ -268,7 +271,7 @@ export class ClusterModel {
   private answer(kind: QuestionKind, about: string): Fresh<unknown> | undefined {
     const { state: start, daemonSets } = this.snapshot
     const { now } = this.clock
-    const known = (value: unknown): Fresh<unknown> => ({ at: now.mono, ok: true, value })
+    const known = (value: unknown): Fresh<unknown> => ({ at: now.mono, is: 'Ok', value })
     const fromSnapshot = (): Fresh<unknown> | undefined => {
       const read = start.answers.get(`${kind} ${about}`)
       return read && { ...read, at: now.mono }
@@ -279,7 +282,7 @@ export class ClusterModel {
       case 'budgets':
         return known(this.workloads.budgets)
       case 'workload':
-        return known(this.views?.viewOf(about) ?? { state: 'Gone' })
+        return known(this.views?.viewOf(about) ?? { is: 'Gone' })
       case 'tries':
         return known(NO_TRIES)
       case 'unschedulablePods':
@@ -293,10 +296,10 @@ export class ClusterModel {
       case 'addOns':
         return known({ faults: this.lastingFaults })
       case 'gate':
-        return known({ kind: 'verdict', met: true, message: '' })
+        return known({ is: 'verdict', met: true, message: '' })
       // A Plan whose channel fails continues with the releases that it has recorded.
       case 'channel':
-        return fromSnapshot() ?? { at: now.mono, ok: false, error: 'no response' }
+        return fromSnapshot() ?? { at: now.mono, is: 'Failed', error: 'no response' }
       case 'clusterID':
         return fromSnapshot() ?? known('')
       case 'secret':
@@ -348,9 +351,11 @@ function asStored(written: object, before: object = {}): object {
 /** What has degraded the cluster stays broken. Other faults are assumed to pass. */
 function lastingFaults({ plans, answers }: ClusterState): readonly AddOnFault[] {
   const read = answers.get('addOns ') as Answer<'addOns'> | undefined
-  if (read?.ok !== true || 'refused' in read.value) return []
+  if (read?.is !== 'Ok' || 'refused' in read.value) return []
   const problems = plans.flatMap((view) =>
-    view.plan !== undefined && view.state.ok ? (view.state.value?.health?.problems ?? []) : [],
+    view.plan !== undefined && view.state.is === 'Ok'
+      ? (view.state.value?.health?.problems ?? [])
+      : [],
   )
   return read.value.faults.filter((fault) => problems.includes(idOf(fault)))
 }
@@ -359,7 +364,7 @@ type EtcdSnapshots = Fresh<readonly SnapshotView[] | 'unknown'> | undefined
 
 /** Assumes that scheduled etcd snapshots continue, so that the newest one never gets older. */
 function withConstantAge(read: EtcdSnapshots, elapsedMs: number): EtcdSnapshots {
-  if (read?.ok !== true || read.value === 'unknown') return read
+  if (read?.is !== 'Ok' || read.value === 'unknown') return read
   const value = read.value.map((snapshot) => ({
     ...snapshot,
     createdAt: snapshot.createdAt + elapsedMs,

@@ -75,8 +75,8 @@ export function* runDecisionSteps(
     let changed = approveWaves(decision, state, model)
     for (const { actions } of decision.steps)
       for (const action of actions) {
-        if (action.do === 'writeStatus') recorder.recordClaims(action)
-        if (action.do === 'patchNode' && recorder.recordPatch(action, state.now.wall)) idle = 0
+        if (action.is === 'writeStatus') recorder.recordClaims(action)
+        if (action.is === 'patchNode' && recorder.recordPatch(action, state.now.wall)) idle = 0
         changed = model.apply(action) || changed
       }
     atOnce = changed ? atOnce + 1 : 0
@@ -122,7 +122,7 @@ function nextPoll(
     (question) =>
       question.kind === 'channel' &&
       question.maxAgeMs !== settings.planPollingIntervalMs &&
-      answers.get(questionKey(question))?.ok === true,
+      answers.get(questionKey(question))?.is === 'Ok',
   )
   return confirming && now.mono + confirming.maxAgeMs
 }
@@ -139,7 +139,13 @@ function approveWaves(
   let found = false
   for (const { key, plan, ...view } of plans) {
     const report = reports.get(key)
-    if (plan === undefined || report === undefined || !('state' in view) || !view.state.ok) continue
+    if (
+      plan === undefined ||
+      report === undefined ||
+      !('state' in view) ||
+      view.state.is === 'Failed'
+    )
+      continue
     const waits = [
       ...report.blockers,
       ...[...report.nodes.values()].flatMap(({ blockers }) => blockers),

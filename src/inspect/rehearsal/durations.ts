@@ -43,7 +43,7 @@ export function reboots({ plan, ...view }: PlanView): boolean {
   return (
     plan !== undefined &&
     'state' in view &&
-    view.state.ok &&
+    view.state.is === 'Ok' &&
     view.state.value?.upgrades?.reboots === true
   )
 }
@@ -56,7 +56,7 @@ type Measurement = readonly [beforeStart: number, upgrade: number]
 function measurementsOf(plans: ClusterState['plans']): readonly Measurement[] {
   return plans.flatMap(({ plan, ...view }) => {
     const known =
-      plan !== undefined && 'state' in view && view.state.ok
+      plan !== undefined && 'state' in view && view.state.is === 'Ok'
         ? view.state.value?.upgrades
         : undefined
     return known === undefined ? [] : [...known.took, ...known.earlier]
@@ -118,7 +118,7 @@ export function durationsFor(
   }
   const pulls = plans
     .flatMap(({ plan, ...view }) =>
-      plan !== undefined && 'state' in view && view.state.ok
+      plan !== undefined && 'state' in view && view.state.is === 'Ok'
         ? (view.state.value?.upgrades?.pullSeconds ?? [])
         : [],
     )

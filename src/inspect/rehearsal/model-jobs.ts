@@ -115,7 +115,7 @@ export function startUpgradeJob(
     }
     // The node's own upgrade starts after the batch, so the batch must not count toward timeouts.
     objects.updateNode(node.name, {
-      record: { ok: true, record: { ...recordOf(node), work: postponed(work, batch.ms) } },
+      record: { is: 'Ok', record: { ...recordOf(node), work: postponed(work, batch.ms) } },
     })
   }
   runJob(job, (batch?.ms ?? 0) + durations.upgradeMs(work.plan, node), context, work)

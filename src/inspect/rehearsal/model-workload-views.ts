@@ -38,7 +38,7 @@ export class WorkloadViews {
       }
     // What has stalled a Plan stays broken.
     const stalled = state.plans.flatMap((view) =>
-      view.plan !== undefined && view.state.ok
+      view.plan !== undefined && view.state.is === 'Ok'
         ? Object.entries(view.state.value?.workloads?.stalled ?? {})
         : [],
     )
@@ -76,10 +76,10 @@ export class WorkloadViews {
 
   viewOf(id: WorkloadID): WorkloadView {
     const workload = this.workloads.get(id)
-    if (workload === undefined || workload.desired > MAX_PACED_PODS) return { state: 'Gone' }
+    if (workload === undefined || workload.desired > MAX_PACED_PODS) return { is: 'Gone' }
     const [, namespace = '', name = ''] = id.split('/')
     workload.view ??= {
-      state: 'Present',
+      is: 'Present',
       ref: { namespace, name, uid: id },
       desired: workload.desired,
       isAddOn: false,

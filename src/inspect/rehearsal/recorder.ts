@@ -67,13 +67,13 @@ export class Recorder {
     return this.upgrades.toSorted((a, b) => a.takenAt - b.takenAt || position(a) - position(b))
   }
 
-  recordClaims({ plan, confirm }: Extract<Action, { do: 'writeStatus' }>): void {
+  recordClaims({ plan, confirm }: Extract<Action, { is: 'writeStatus' }>): void {
     for (const node of confirm)
       this.claimOrder.set(`${plan.namespace}/${plan.name} ${node}`, this.claimOrder.size)
   }
 
   /** Returns whether the patch ends an upgrade. */
-  recordPatch({ node, record }: Extract<Action, { do: 'patchNode' }>, nowMs: number): boolean {
+  recordPatch({ node, record }: Extract<Action, { is: 'patchNode' }>, nowMs: number): boolean {
     const { work } = record
     const known = this.inProgress.get(node)
     if (work !== undefined) {

@@ -96,7 +96,7 @@ export class ReleaseRecorder {
     const firstSeen = this.upcoming.get(`${plan} ${version}`)?.firstSeen
     const isKnown = (view: PlanView): boolean =>
       view.plan !== undefined &&
-      view.state.ok &&
+      view.state.is === 'Ok' &&
       view.state.value?.channel?.seen?.some(
         (sighting) => toReleaseForm(sighting.version) === version,
       ) === true

@@ -32,7 +32,7 @@ export interface Snapshot {
 
 export const mayProtectWorkloads = ({ settings, policies = [] }: ClusterState): boolean =>
   settings.workloads === 'Protect' ||
-  policies.some((view) => view.ok && view.policy.spec.workloads === 'Protect')
+  policies.some((view) => view.is === 'Ok' && view.policy.spec.workloads === 'Protect')
 
 /** `amend` adds Plans and policies that are not in the cluster yet. Their CRDs may be missing. */
 export async function readSnapshot(
@@ -111,7 +111,7 @@ function laterChannels(state: ClusterState): readonly Question[] {
   const lowest = Math.min(...servers.flatMap((node) => parseCore(node.kubeletVersion)?.minor ?? []))
   return [...rollouts.values()].flatMap(({ plan, rules, version: latestVersion }) => {
     const answer = state.answers.get(`channel ${plan.spec.channel}`)
-    const value = (answer?.ok ? answer.value : '') as Questions['channel']['answer']
+    const value = (answer?.is === 'Ok' ? answer.value : '') as Questions['channel']['answer']
     const named = typeof value === 'string' ? value : value.version
     const target = parseVersion(plan.spec.version || (named ?? ''))
     if (!rules.stepThroughMinors || target === undefined || target.minor <= lowest) return []
@@ -133,7 +133,7 @@ export function failedChannels({ state }: Snapshot): readonly string[] {
   )
   return [...new Set(urls)].flatMap((url) => {
     const answer = state.answers.get(`channel ${url}`)
-    return answer?.ok === true ? [] : `${withoutPassword(url)}: ${answer?.error ?? 'no response'}`
+    return answer?.is === 'Ok' ? [] : `${withoutPassword(url)}: ${answer?.error ?? 'no response'}`
   })
 }
 

@@ -27,7 +27,7 @@ export function withManifests(
   const { namespace } = state.settings
   const plans = new Map(state.plans.map((view) => [view.key, view]))
   const policies = new Map(
-    state.policies?.map((view) => [(view.ok ? view.policy : view).metadata.name, view]),
+    state.policies?.map((view) => [(view.is === 'Ok' ? view.policy : view).metadata.name, view]),
   )
   const answers = new Map(state.answers)
   for (const [index, object] of objects.entries()) {
@@ -35,7 +35,7 @@ export function withManifests(
     const { name = '', namespace: written } = metadataOf(object)
     const isHere = (written || namespace) === namespace
     if (kind === 'Secret' && isHere) {
-      const answer = { at: state.now.mono, ok: true, value: object } as const
+      const answer = { at: state.now.mono, is: 'Ok', value: object } as const
       answers.set(questionKey({ kind: 'secret', about: name }), answer)
     }
     if (kind !== 'Plan' && kind !== 'RolloutPolicy') continue
@@ -53,7 +53,7 @@ export function withManifests(
       plans.set(view.key, view)
     } else {
       const view = decodePolicy({ metadata: { name, namespace, uid: `planned-${name}` }, spec })
-      if (view?.ok !== true) throw invalid(`RolloutPolicy ${name}: ${view?.error}`)
+      if (view?.is !== 'Ok') throw invalid(`RolloutPolicy ${name}: ${view?.error}`)
       policies.set(name, view)
     }
   }

@@ -12,7 +12,7 @@ export interface WithdrawnRelease {
 
 /** Those that still matter: the Plan's version, and releases that no newer one has replaced. */
 export function withdrawnReleases(view: PlanView): readonly WithdrawnRelease[] {
-  if (view.plan === undefined || !view.state.ok) return []
+  if (view.plan === undefined || view.state.is === 'Failed') return []
   const { spec, status } = view.plan
   const channel = view.state.value?.channel
   if (channel === undefined || channel.url !== spec.channel || spec.version) return []

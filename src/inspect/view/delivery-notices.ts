@@ -8,7 +8,7 @@ export const deliveryNotices = (policies: readonly PolicyView[], command: string
   policies.flatMap((view) => noticesOfPolicy(view, command))
 
 function noticesOfPolicy(view: PolicyView, command: string): Notice[] {
-  if (!view.ok) return []
+  if (view.is === 'Failed') return []
   const { metadata, spec } = view.policy
   return spec.notify.flatMap((_webhook, index): Notice[] => {
     const failure = view.status.conditions.find(({ type }) => type === failingWebhookType(index))

@@ -122,7 +122,7 @@ async function readClusterState(
     listPolicies(client, namespace),
     listReduced(client, '/api/v1/namespaces', namespaceView, { query: named(namespace) }),
   ])
-  const known = <T>(value: T): Fresh<T> => ({ at: now.mono, ok: true, value })
+  const known = <T>(value: T): Fresh<T> => ({ at: now.mono, is: 'Ok', value })
   const activeJobs = new Set(nodes.map((node) => recordOf(node).work?.jobUID))
   return clusterStateOf({
     // Without an image, no node could be supervised in the simulation.
@@ -150,13 +150,13 @@ async function readClusterState(
 
 /** The estimate is for the current rollout, and not for those of the releases that wait. */
 function withoutLaterReleases(view: PlanView): PlanView {
-  if (view.plan === undefined || !view.state.ok) return view
+  if (view.plan === undefined || view.state.is === 'Failed') return view
   const { value: planState } = view.state
   if (planState?.channel === undefined) return view
   const { version, seen = [] } = planState.channel
   const taken = seen.slice(0, seen.findIndex((sighting) => sighting.version === version) + 1)
   const channel = { ...planState.channel, answer: version, seen: taken }
-  return { ...view, state: { ok: true, value: { ...planState, channel } } }
+  return { ...view, state: { is: 'Ok', value: { ...planState, channel } } }
 }
 
 export const isDown = ({ reason }: Pick<NodeRow, 'reason'>): boolean => reason === 'NodeNotReady'

@@ -75,7 +75,7 @@ export const withPlus = (version: string): string => version.replace(/-(?=rke2|k
 
 /** The waves of the current rollout. */
 export function wavesOf({ plan, state: planState }: ReadPlan) {
-  const waves = planState.ok ? planState.value?.waves : undefined
+  const waves = planState.is === 'Ok' ? planState.value?.waves : undefined
   return waves?.hash === plan.status.latestHash ? waves.of : []
 }
 

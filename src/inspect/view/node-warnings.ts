@@ -26,7 +26,7 @@ function incompleteDrains({ key }: ReadPlan, nodes: readonly NodeView[]): string
 
 function payloadWarnings(view: ReadPlan): string[] {
   const { plan, state } = view
-  const stored = state.ok ? state.value?.supervision : undefined
+  const stored = state.is === 'Ok' ? state.value?.supervision : undefined
   // The notice about a missing rollback already quotes all notes.
   if (stored?.hash !== plan.status.latestHash || rollbackOfPlan(plan)?.automatic === false)
     return []

@@ -124,7 +124,7 @@ function aboutHealth(
 ): Statement[] {
   const { status } = plan
   // The Plan may have taken a newer release that it has not started.
-  const watched = planState.ok ? planState.value?.health?.target : undefined
+  const watched = planState.is === 'Ok' ? planState.value?.health?.target : undefined
   const release = withPlus(watched ?? status.latestVersion)
   const found: Statement[] = []
   const { state, since = '', message = '', qualifiesAt } = health ?? {}
@@ -200,7 +200,7 @@ function aboutWorkloads(outlook: Outlook, { plan: { spec, status } }: ReadPlan):
 function aboutNetwork(_outlook: Outlook, { plan, state }: ReadPlan): Statement[] {
   const reported = uncheckedNetwork(plan.status)
   if (reported === undefined) return []
-  const probe = state.ok ? state.value?.probe : undefined
+  const probe = state.is === 'Ok' ? state.value?.probe : undefined
   if (probe === undefined) return [{ topic: 'HealthUnknown', text: reported }]
   const { unchecked = [], afterCharts } = probe
   const causes = new Set(unchecked.map(({ message }) => message))

@@ -30,7 +30,7 @@ export function outlookOf(view: Extract<PlanView, { plan: Plan }>): Outlook {
     workloadsNotReturned,
   } = view.plan.status
   const withdrawn = withdrawnReleases(view)
-  const planState = view.state.ok ? view.state.value : undefined
+  const planState = view.state.is === 'Ok' ? view.state.value : undefined
   const silentSince = planState?.silentSince
   const detachedPods = Object.entries(planState?.detached ?? {}).flatMap(([workload, { pod }]) =>
     pod === undefined ? [] : { workload, pod },

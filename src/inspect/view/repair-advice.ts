@@ -12,29 +12,29 @@ import type { Notice } from './view.ts'
 
 type PayloadState =
   /** It has changed nothing, or has undone its change and removed its instructions. */
-  | { readonly kind: 'Absent' }
-  | { readonly kind: 'Started'; readonly at: number }
+  | { readonly is: 'Absent' }
+  | { readonly is: 'Started'; readonly at: number }
   /** The new binary may be in place, and the old one beside it. */
-  | { readonly kind: 'Ended' }
+  | { readonly is: 'Ended' }
   /** Nothing rolls back, and rollback.txt is about an earlier upgrade. */
-  | { readonly kind: 'Restarted' }
+  | { readonly is: 'Restarted' }
 
 function payloadOn(node: NodeView, plan: Plan | undefined): PayloadState {
   const { work, past = {} } = recordOf(node)
   const lastFailure = Object.values(past)
     .toSorted((a, b) => a.at.localeCompare(b.at))
     .at(-1)
-  if ((work ?? lastFailure)?.restart === true) return { kind: 'Restarted' }
+  if ((work ?? lastFailure)?.restart === true) return { is: 'Restarted' }
   const isOwnImage = plan !== undefined && runsOwnPayload(plan.spec.upgrade)
   if (work?.startedAt !== undefined && (work.supervision?.state === 'Supervised' || isOwnImage))
     return work.provenAt === undefined
-      ? { kind: 'Started', at: Date.parse(work.startedAt) }
-      : { kind: 'Ended' }
+      ? { is: 'Started', at: Date.parse(work.startedAt) }
+      : { is: 'Ended' }
   const wasLeftChanged = Object.values(past).some(
     ({ supervision, machine = 'Changed' }) =>
       (supervision === 'Failed' || isOwnImage) && machine === 'Changed',
   )
-  return { kind: wasLeftChanged ? 'Ended' : 'Absent' }
+  return { is: wasLeftChanged ? 'Ended' : 'Absent' }
 }
 
 /** The time is that of the payload's default limit. rollback.txt has the one in effect. */
@@ -44,7 +44,7 @@ export function waitAdvice(
   now: number,
 ): string | undefined {
   const payload = payloadOn(node, plan)
-  if (payload.kind !== 'Started' || (plan && disabledIn(plan.spec.upgrade))) return undefined
+  if (payload.is !== 'Started' || (plan && disabledIn(plan.spec.upgrade))) return undefined
   const until = payload.at + DEFAULT_MAX_WAIT_MS
   return now < until
     ? `Wait first: if the release does not start, ${node.name} rolls back by itself where that is safe, by about ${formatTime(until)}`
@@ -53,19 +53,19 @@ export function waitAdvice(
 
 /** The cluster cannot show the logs of a node that is down. */
 export function machineCommands(node: NodeView, plan?: Plan): NonNullable<Notice['run']> {
-  const { kind } = payloadOn(node, plan)
+  const { is } = payloadOn(node, plan)
   const log = [
     `On ${node.name}, read the log`,
     `journalctl -u ${defaultUnitOf(node)} -n 100`,
   ] as const
-  if (kind === 'Restarted')
+  if (is === 'Restarted')
     return [
       [`On ${node.name}, see what failed`, 'cat /var/lib/drover/restart.json'],
       log,
       [`On ${node.name}, fix the cause, then`, `systemctl restart ${defaultUnitOf(node)}`],
     ]
-  if (kind === 'Absent' || !isServer(node)) return [log]
-  const purpose = kind === 'Started' ? 'see whether to wait' : 'see how to repair it'
+  if (is === 'Absent' || !isServer(node)) return [log]
+  const purpose = is === 'Started' ? 'see whether to wait' : 'see how to repair it'
   return [log, [`On ${node.name}, ${purpose}`, 'cat /var/lib/drover/rollback.txt']]
 }
 

@@ -17,8 +17,8 @@ export interface Cron {
 }
 
 export type CronResult =
-  | { readonly ok: true; readonly cron: Cron }
-  | { readonly ok: false; readonly error: string }
+  | { readonly is: 'Ok'; readonly cron: Cron }
+  | { readonly is: 'Failed'; readonly error: string }
 
 const MONTHS = ['JAN', 'FEB', 'MAR', 'APR', 'MAY', 'JUN', 'JUL', 'AUG', 'SEP', 'OCT', 'NOV', 'DEC']
 
@@ -42,7 +42,7 @@ const SEARCH_DAYS = 8 * 366
 
 export function parseCron(text: string): CronResult {
   const refuse = (why: string): CronResult => ({
-    ok: false,
+    is: 'Failed',
     error: `cron expression ${JSON.stringify(text)}${why}`,
   })
   const fields = (SHORTHANDS.get(text) ?? text).trim().split(/\s+/)
@@ -86,7 +86,7 @@ export function parseCron(text: string): CronResult {
         ? STEP_TO_SUNDAY
         : undefined
   return {
-    ok: true,
+    is: 'Ok',
     cron: { minutes: read.minute.values, hours: read.hour.values, matches, widened },
   }
 }

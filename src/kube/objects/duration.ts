@@ -1,8 +1,8 @@
 /** Go durations in exact nanoseconds (any int64), with Go's format and error messages. */
 
 export type DurationResult =
-  | { readonly ok: true; readonly ns: bigint }
-  | { readonly ok: false; readonly error: string }
+  | { readonly is: 'Ok'; readonly ns: bigint }
+  | { readonly is: 'Failed'; readonly error: string }
 
 type Units = Readonly<Record<string, bigint>>
 
@@ -27,10 +27,10 @@ export const parseDurationWithDays = (text: string): DurationResult =>
   parseIn(UNITS_WITH_DAYS, text)
 
 function parseIn(units: Units, text: string): DurationResult {
-  const invalid: DurationResult = { ok: false, error: `time: invalid duration ${quote(text)}` }
+  const invalid: DurationResult = { is: 'Failed', error: `time: invalid duration ${quote(text)}` }
   const negative = text.startsWith('-')
   let rest = negative || text.startsWith('+') ? text.slice(1) : text
-  if (rest === '0') return { ok: true, ns: 0n }
+  if (rest === '0') return { is: 'Ok', ns: 0n }
   if (rest === '') return invalid
   let total = 0n
   while (rest !== '') {
@@ -42,16 +42,16 @@ function parseIn(units: Units, text: string): DurationResult {
     const count = whole.replace(/^0+(?=[0-9])/, '') || '0'
     if (count.length > 19 || BigInt(count) > LIMIT) return invalid
     const name = /^[^.0-9]*/.exec(rest)?.[0] ?? ''
-    if (name === '') return { ok: false, error: `time: missing unit in duration ${quote(text)}` }
+    if (name === '') return { is: 'Failed', error: `time: missing unit in duration ${quote(text)}` }
     const unit = Object.hasOwn(units, name) ? units[name] : undefined
     if (unit === undefined)
-      return { ok: false, error: `time: unknown unit ${quote(name)} in duration ${quote(text)}` }
+      return { is: 'Failed', error: `time: unknown unit ${quote(name)} in duration ${quote(text)}` }
     rest = rest.slice(name.length)
     total += BigInt(count) * unit + fractionOf(fraction, unit)
     if (total > LIMIT) return invalid
   }
-  if (negative) return { ok: true, ns: -total }
-  return total === LIMIT ? invalid : { ok: true, ns: total }
+  if (negative) return { is: 'Ok', ns: -total }
+  return total === LIMIT ? invalid : { is: 'Ok', ns: total }
 }
 
 /** Formats a duration as Kubernetes stores it: `1m30s`, `1.5s`, `100ms`, `0s`. */

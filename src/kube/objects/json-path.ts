@@ -18,8 +18,8 @@ export type JsonStep =
   | { readonly every: true }
 
 export type JsonPathResult =
-  | { readonly ok: true; readonly value: JsonPath }
-  | { readonly ok: false; readonly error: string }
+  | { readonly is: 'Ok'; readonly value: JsonPath }
+  | { readonly is: 'Failed'; readonly error: string }
 
 const MAX_LENGTH = 512
 const STEP =
@@ -28,7 +28,7 @@ const STEP =
 /** Braces around the path and a leading `$` are optional. */
 export function parseJsonPath(text: string): JsonPathResult {
   const fail = (error: string): JsonPathResult => ({
-    ok: false,
+    is: 'Failed',
     error: `${JSON.stringify(text.slice(0, 80))} ${error}`,
   })
   if (text.length > MAX_LENGTH)
@@ -52,7 +52,7 @@ export function parseJsonPath(text: string): JsonPathResult {
     else if (every !== undefined) steps.push({ every: true })
     else steps.push({ index: Number(index) })
   }
-  return { ok: true, value: { text, steps } }
+  return { is: 'Ok', value: { text, steps } }
 }
 
 /** Returns all values at the path. Null counts as missing, as everywhere in the API. */

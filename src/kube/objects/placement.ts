@@ -30,7 +30,9 @@ export function placementOf({ metadata, spec }: Pod): Placement {
   ).filter(({ labelSelector, namespaces = [] }) => {
     const compiled = compileLabelSelector(labelSelector)
     const isOwnNamespace = namespaces.length === 0 || namespaces.includes(metadata?.namespace ?? '')
-    return isOwnNamespace && compiled.ok && matchesSelector(compiled.selector, metadata?.labels)
+    return (
+      isOwnNamespace && compiled.is === 'Ok' && matchesSelector(compiled.selector, metadata?.labels)
+    )
   })
   return {
     selectors: [

@@ -16,7 +16,7 @@ export function budgetsFor(
   return budgets.filter((budget) => {
     if (budget.metadata?.namespace !== pod.metadata?.namespace) return false
     const selector = selectorOf(budget)
-    return selector.ok && matchesSelector(selector.selector, pod.metadata?.labels)
+    return selector.is === 'Ok' && matchesSelector(selector.selector, pod.metadata?.labels)
   })
 }
 

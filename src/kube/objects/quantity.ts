@@ -4,8 +4,8 @@
  */
 
 export type QuantityResult =
-  | { readonly ok: true; readonly text: string }
-  | { readonly ok: false; readonly error: string }
+  | { readonly is: 'Ok'; readonly text: string }
+  | { readonly is: 'Failed'; readonly error: string }
 
 interface Parts {
   readonly negative: boolean
@@ -34,8 +34,8 @@ const SYNTAX_ERROR =
 export function canonicalQuantity(value: string | number | bigint): QuantityResult {
   const text = String(value).trim()
   const parts = text.length > 1000 ? undefined : parse(text)
-  if (parts === undefined) return { ok: false, error: SYNTAX_ERROR }
-  if (keepsSpelling(parts)) return { ok: true, text }
+  if (parts === undefined) return { is: 'Failed', error: SYNTAX_ERROR }
+  if (keepsSpelling(parts)) return { is: 'Ok', text }
 
   const { negative, whole, fraction, format, exponent } = parts
   const digits = BigInt(whole + fraction)
@@ -45,9 +45,9 @@ export function canonicalQuantity(value: string | number | bigint): QuantityResu
       : shift(digits, exponent + 9 - fraction.length)
   if (format === 'binary' && nanos > MAX) nanos = MAX
   if (negative) nanos = -nanos
-  if (format === 'binary') return { ok: true, text: formatBinary(nanos) }
+  if (format === 'binary') return { is: 'Ok', text: formatBinary(nanos) }
   return {
-    ok: true,
+    is: 'Ok',
     text: formatDecimal(
       nanos,
       format === 'exponent' ? (power) => (power === 0 ? '' : `e${power}`) : decimalSuffix,

@@ -25,11 +25,11 @@ export interface Selector {
 }
 
 export type SelectorResult =
-  | { readonly ok: true; readonly selector: Selector }
-  | { readonly ok: false; readonly error: string }
+  | { readonly is: 'Ok'; readonly selector: Selector }
+  | { readonly is: 'Failed'; readonly error: string }
 export type RequirementResult =
-  | { readonly ok: true; readonly requirement: Requirement }
-  | { readonly ok: false; readonly error: string }
+  | { readonly is: 'Ok'; readonly requirement: Requirement }
+  | { readonly is: 'Failed'; readonly error: string }
 
 export const NOTHING: Selector = { nothing: true, requirements: [] }
 export const EVERYTHING: Selector = { nothing: false, requirements: [] }
@@ -46,14 +46,14 @@ const EXPRESSION_OPERATORS: Readonly<Record<string, Operator>> = {
  * The error has Kubernetes' own text.
  */
 export function compileLabelSelector(selector: LabelSelector | null | undefined): SelectorResult {
-  if (selector === undefined || selector === null) return { ok: true, selector: NOTHING }
+  if (selector === undefined || selector === null) return { is: 'Ok', selector: NOTHING }
   const requirements: Requirement[] = []
   // Go iterates over the map in random order. Sorting makes sure that the same error is reported
   // each time.
   const labels = Object.entries(selector.matchLabels ?? {}).sort(([a], [b]) => compareUtf8(a, b))
   for (const [key, value] of labels) {
     const result = makeRequirement(key, '=', [value])
-    if (!result.ok) return result
+    if (result.is === 'Failed') return result
     requirements.push(result.requirement)
   }
   for (const { key, operator, values } of selector.matchExpressions ?? []) {
@@ -61,12 +61,12 @@ export function compileLabelSelector(selector: LabelSelector | null | undefined)
       ? EXPRESSION_OPERATORS[operator]
       : undefined
     if (known === undefined)
-      return { ok: false, error: `${goQuote(operator)} is not a valid label selector operator` }
+      return { is: 'Failed', error: `${goQuote(operator)} is not a valid label selector operator` }
     const result = makeRequirement(key, known, values ?? [])
-    if (!result.ok) return result
+    if (result.is === 'Failed') return result
     requirements.push(result.requirement)
   }
-  return { ok: true, selector: { nothing: false, requirements: sortByKey(requirements) } }
+  return { is: 'Ok', selector: { nothing: false, requirements: sortByKey(requirements) } }
 }
 
 /**
@@ -101,9 +101,9 @@ export function makeRequirement(
       )
   }
   const distinct = [...new Set(errors)]
-  if (distinct.length === 0) return { ok: true, requirement: { key, operator, values } }
+  if (distinct.length === 0) return { is: 'Ok', requirement: { key, operator, values } }
   return {
-    ok: false,
+    is: 'Failed',
     error: distinct.length === 1 ? (distinct[0] ?? '') : `[${distinct.join(', ')}]`,
   }
 }

@@ -20,16 +20,16 @@ const DAY_MS = 86_400_000
  * Finds a zone like Go's `time.LoadLocation`, with the same error messages. An empty name is UTC;
  * so is `Local`, as in SUC's image.
  */
-export function loadZone(name: string): { ok: true; zone: Zone } | { ok: false; error: string } {
+export function loadZone(name: string): { is: 'Ok'; zone: Zone } | { is: 'Failed'; error: string } {
   if (name.includes('..') || name.startsWith('/') || name.startsWith('\\'))
-    return { ok: false, error: 'time: invalid location name' }
+    return { is: 'Failed', error: 'time: invalid location name' }
   const known = name === '' || name === 'Local' ? 'UTC' : name
-  if (!isZoneName(known)) return { ok: false, error: `unknown time zone ${name}` }
+  if (!isZoneName(known)) return { is: 'Failed', error: `unknown time zone ${name}` }
   try {
-    return { ok: true, zone: { name: known, format: zoneFormat(known) } }
+    return { is: 'Ok', zone: { name: known, format: zoneFormat(known) } }
   } catch {
     // This platform's time zone data does not have the name yet.
-    return { ok: false, error: `unknown time zone ${name}` }
+    return { is: 'Failed', error: `unknown time zone ${name}` }
   }
 }
 

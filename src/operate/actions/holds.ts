@@ -69,7 +69,7 @@ export function holdsOf({ namespace, plans, nodes, policies, namespaces }: HoldS
     const { annotations } = plan.metadata
     const holds = held('Plan', name, annotations[ANNOTATION_PAUSED])
     const selected = policyInForce(plan, policies ?? [])
-    if (selected.ok && selected.policy?.spec.paused === true)
+    if (selected.is === 'Ok' && selected.policy?.spec.paused === true)
       holds.push({ kind: 'Plan', name, state: 'Paused', policy: selected.policy.metadata.name })
     if (isAborted(annotations, plan.status.latestHash))
       holds.push({ kind: 'Plan', name, state: 'Aborted' })

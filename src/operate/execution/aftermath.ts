@@ -71,7 +71,7 @@ function networkGaps(plans: readonly Plan[]): string[] {
   const reported = plans.flatMap(({ status }) => uncheckedNetwork(status) ?? [])
   const reasons = plans.flatMap(({ metadata }) => {
     const state = parsePlanState(metadata.annotations[ANNOTATION_PLAN_STATE])
-    const { unchecked = [], afterCharts } = (state.ok && state.value?.probe) || {}
+    const { unchecked = [], afterCharts } = (state.is === 'Ok' && state.value?.probe) || {}
     const last = afterCharts?.state === 'Done' ? afterCharts.unchecked : undefined
     return [...unchecked.map(({ message }) => message), ...(last === undefined ? [] : [last])]
   })

@@ -60,5 +60,5 @@ export function imageCheckText(
 
 function passedListId({ plan }: PlanChange): string | undefined {
   const state = parsePlanState(plan.metadata.annotations[ANNOTATION_PLAN_STATE])
-  return state.ok ? state.value?.images?.id : undefined
+  return state.is === 'Ok' ? state.value?.images?.id : undefined
 }

@@ -19,6 +19,6 @@ export function postponedIn(plans: readonly Plan[], target: Target): UpcomingRel
 export function isWithdrawnIn(plans: readonly Plan[], target: Target): boolean {
   return plans.some(({ metadata }) => {
     const state = parsePlanState(metadata.annotations[ANNOTATION_PLAN_STATE])
-    return state.ok && hasWithdrawn(state.value?.channel, target.version.text)
+    return state.is === 'Ok' && hasWithdrawn(state.value?.channel, target.version.text)
   })
 }

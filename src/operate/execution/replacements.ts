@@ -24,7 +24,7 @@ export function withReplacement(target: Target, plans: readonly Plan[]): Target 
 
 function withoutImageIn({ metadata }: Plan): readonly string[] {
   const state = parsePlanState(metadata.annotations[ANNOTATION_PLAN_STATE])
-  return (state.ok && state.value?.withoutImage) || []
+  return (state.is === 'Ok' && state.value?.withoutImage) || []
 }
 
 /** As sentences without final periods. */

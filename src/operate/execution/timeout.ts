@@ -11,7 +11,7 @@ export function timeoutIn({ values, flags }: CommandLine<RolloutFlag>): number |
   if (text === undefined) return undefined
   if (flags['no-wait']) throw new UsageError('flag --timeout cannot be used with --no-wait')
   const parsed = parseDurationWithDays(text)
-  const ms = parsed.ok ? durationToMs(parsed.ns) : 0
+  const ms = parsed.is === 'Ok' ? durationToMs(parsed.ns) : 0
   if (ms > 0 && ms <= MAX_TIMEOUT_HOURS * 3_600_000) return ms
   throw invalidValue('timeout', text, `a positive duration up to ${MAX_TIMEOUT_HOURS}h, such as 4h`)
 }

@@ -286,7 +286,7 @@ function delayOf(plans: readonly Plan[], target: Target): PendingEnding | undefi
 
 function storedRequest({ metadata }: Plan): PlanState['rollback'] {
   const state = parsePlanState(metadata.annotations[ANNOTATION_PLAN_STATE])
-  return state.ok ? state.value?.rollback : undefined
+  return state.is === 'Ok' ? state.value?.rollback : undefined
 }
 
 /** An annotation does not change a Plan's generation. */

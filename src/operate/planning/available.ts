@@ -43,7 +43,7 @@ export async function askBriefly(
   if (response === undefined) return { is: 'Unreachable' }
   if (response.status === 404) return { is: 'None' }
   const answer = interpretAnswer(url, response)
-  if (!answer.ok) return { is: 'Unreachable' }
+  if (answer.is === 'Failed') return { is: 'Unreachable' }
   const version = parseVersion(answer.resolved)
   const isRelease =
     version?.distribution === distribution &&

@@ -202,7 +202,9 @@ function newPlans(
 
 function matching(selector: PlanSpec['nodeSelector'], nodes: readonly NodeView[]): NodeView[] {
   const compiled = compileLabelSelector(selector)
-  return nodes.filter(({ labels }) => compiled.ok && matchesSelector(compiled.selector, labels))
+  return nodes.filter(
+    ({ labels }) => compiled.is === 'Ok' && matchesSelector(compiled.selector, labels),
+  )
 }
 
 /** A Plan that matches no node at all gets the roles that its selector names. */

@@ -44,7 +44,7 @@ export function releaseSourceOf(
     .flatMap((view) => view.plan ?? [])
     .filter((plan) => classify(plan).installs)
   const ofPlans = existing.map((plan) => rulesFor(plan, policies, settings).release)
-  const ofPolicies = policies.flatMap((view) => (view.ok ? view.policy.spec.release : []))
+  const ofPolicies = policies.flatMap((view) => (view.is === 'Ok' ? view.policy.spec.release : []))
   return {
     nodes,
     image:

@@ -148,12 +148,13 @@ export async function fetchChannelRelease(
   const channel = given.includes('/') ? given : defaultChannel(given, distribution)
   const answer = await outside.get(channel, {}, CHANNEL_TIMEOUT_MS, signal).then(
     (response) => interpretAnswer(channel, response),
-    (error: unknown) => ({ ok: false, error: messageOf(error) }) as const,
+    (error: unknown) => ({ is: 'Failed', error: messageOf(error) }) as const,
   )
   signal.throwIfAborted()
-  if (answer.ok && parseVersion(answer.resolved) !== undefined)
+  if (answer.is === 'Ok' && parseVersion(answer.resolved) !== undefined)
     return { version: parseTarget(answer.resolved), channel }
-  const why = answer.ok ? `${answer.resolved} is not a version of RKE2 or K3s` : answer.error
+  const why =
+    answer.is === 'Ok' ? `${answer.resolved} is not a version of RKE2 or K3s` : answer.error
   throw cannotUpgrade(
     `cannot resolve channel ${withoutPassword(channel)}: ${why}`,
     'Check the name, and that this machine can reach the channel, or name a full version with --to',
@@ -211,7 +212,7 @@ function wouldAbortOutlastRequest(plan: Plan, target: Target): boolean {
   if (releases.some(({ version }) => isSameVersion(version.text, status.latestVersion)))
     return false
   const state = parsePlanState(metadata.annotations[ANNOTATION_PLAN_STATE])
-  return target.channel !== undefined || (state.ok && state.value?.step !== undefined)
+  return target.channel !== undefined || (state.is === 'Ok' && state.value?.step !== undefined)
 }
 
 /** A path that says no more than the spec is not written. */

@@ -32,8 +32,8 @@ export interface TakenSnapshot {
 
 type Attempt = SnapshotCommandResult &
   (
-    | { readonly state: 'Saved'; readonly name: string }
-    | { readonly state: 'Failed'; readonly problem: string }
+    | { readonly is: 'Saved'; readonly name: string }
+    | { readonly is: 'Failed'; readonly problem: string }
   )
 
 /** @throws Refusal `NoSpace`, `SnapshotFailed` */
@@ -47,11 +47,11 @@ export async function takeEtcdSnapshot(
   checkSpace(host.machine, service)
   createDefaultFolder(host.machine, service)
   const first = await trySave(host, run, service, 'AsConfigured')
-  const { name } = first.state === 'Saved' ? first : await saveLocally(host, run, service, first)
+  const { name } = first.is === 'Saved' ? first : await saveLocally(host, run, service, first)
   const path = `${service.configuration.snapshots}/${name}`
   say(`etcd snapshot ${path} saved`)
 
-  const isUploaded = first.state === 'Saved' && reportsUpload(first.output)
+  const isUploaded = first.is === 'Saved' && reportsUpload(first.output)
   // Without a Plan, an operator has asked for the snapshot.
   if (options.planHash !== '') {
     const before = options.backupOnly ? 'OtherServer' : 'ThisServer'
@@ -97,7 +97,7 @@ async function saveLocally(
   run.say(`${CANNOT}, trying once more: ${failed.problem}`)
   await host.clock.sleep(RETRY_MS, run.signal)
   const attempt = await trySave(host, run, service, 'LocalOnly')
-  if (attempt.state === 'Saved') return attempt
+  if (attempt.is === 'Saved') return attempt
   const log = attempt.output.split('\n').slice(-5).join('\n')
   throw backupRefusal('SnapshotFailed', `${CANNOT}: ${attempt.problem}`, log)
 }
@@ -125,13 +125,13 @@ async function trySave(
       (file) => file.startsWith(`${prefix}-`) && !file.endsWith('.part') && !earlier.has(file),
     )
   if (name !== undefined && (await isWholeSnapshot(machine, `${folder}/${name}`)))
-    return { ...result, state: 'Saved', name }
+    return { ...result, is: 'Saved', name }
   const found =
     name === undefined
       ? `no new snapshot is in ${folder}`
       : `${folder}/${name} is not a whole, uncompressed snapshot`
   const problem = (result.problem ?? found) + (await serverError(host, service, startedAt))
-  return { ...result, state: 'Failed', problem }
+  return { ...result, is: 'Failed', problem }
 }
 
 /** For most errors, the command prints only an ID that leads to this line. */

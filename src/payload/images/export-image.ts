@@ -135,7 +135,7 @@ async function readJson<T>(store: Store, digest: string, schema: z.ZodType<T>): 
   const chunks: Uint8Array[] = []
   for await (const chunk of content) chunks.push(chunk)
   const parsed = parseStoredJson(Buffer.concat(chunks).toString('utf8'), schema)
-  if (!parsed.ok) throw new Error(`cannot read the manifest ${digest}: ${parsed.error}`)
+  if (parsed.is === 'Failed') throw new Error(`cannot read the manifest ${digest}: ${parsed.error}`)
   return parsed.value
 }
 

@@ -19,8 +19,8 @@ export async function syncsPackages(
 ): Promise<boolean> {
   if (rpm !== 'sync' || distribution !== 'rke2') return false
   const ownership = await ownershipOf(host, binary)
-  if (ownership.state === 'NotOwned') return false
-  if (ownership.state === 'Unknown')
+  if (ownership.is === 'NotOwned') return false
+  if (ownership.is === 'Unknown')
     throw packageRefusal(`cannot find out which package owns ${binary}: ${ownership.problem}`)
   if (!ownership.owner.startsWith(`${COMMON_PACKAGE}-`))
     throw packageRefusal(

@@ -26,9 +26,9 @@ const SYNC_ADVICE =
   'let Drover update the packages (DROVER_SUPERVISE_RPM=sync; see docs/reference/hosts.md)'
 
 type Ownership =
-  | { readonly state: 'NotOwned' }
-  | { readonly state: 'Owned'; readonly owner: string }
-  | { readonly state: 'Unknown'; readonly problem: string }
+  | { readonly is: 'NotOwned' }
+  | { readonly is: 'Owned'; readonly owner: string }
+  | { readonly is: 'Unknown'; readonly problem: string }
 
 /**
  * @throws Refusal `OwnedByPackage`, also when the file's owner cannot be determined on a machine
@@ -37,9 +37,9 @@ type Ownership =
 export async function checkPackage(host: Host, service: Service, to: Version): Promise<void> {
   const { binary, distribution } = service
   const ownership = await ownershipOf(host, binary)
-  if (ownership.state === 'NotOwned') return
+  if (ownership.is === 'NotOwned') return
   const words =
-    ownership.state === 'Owned'
+    ownership.is === 'Owned'
       ? `belongs to the RPM package ${ownership.owner}`
       : `may belong to an RPM package (the rpm query failed: ${ownership.problem})`
   // RKE2's install.sh configures the repository, and its packages restart the unit.
@@ -64,8 +64,8 @@ export async function warnAboutPackage(
 ): Promise<Pick<Success, 'warning'>> {
   if (options.rpm === 'refuse' || (options.rpm === 'sync' && distribution === 'rke2')) return {}
   const ownership = await ownershipOf(host, binary)
-  if (ownership.state === 'NotOwned') return {}
-  const isOwned = ownership.state === 'Owned'
+  if (ownership.is === 'NotOwned') return {}
+  const isOwned = ownership.is === 'Owned'
   const k3sPackage = isOwned ? ownership.owner.replace(/-[^-]+-[^-]+$/, '') : 'k3s'
   const packages = distribution === 'rke2' ? RKE2_PACKAGES.join(' ') : k3sPackage
   const command = excludeCommand(host.machine, packages)
@@ -77,19 +77,19 @@ export async function warnAboutPackage(
 
 export async function ownershipOf(host: Host, binary: string): Promise<Ownership> {
   const { machine } = host
-  if (!RPM.some((path) => machine.stat(path) !== undefined)) return { state: 'NotOwned' }
+  if (!RPM.some((path) => machine.stat(path) !== undefined)) return { is: 'NotOwned' }
   const { code, stdout, stderr } = await host.runOnMachine(
     ['rpm', '-qf', '--qf', '%{NAME}-%{VERSION}-%{RELEASE}\\n', binary],
     RPM_MS,
   )
   if (code !== 0 && /is not owned by any package/.test(`${stdout}${stderr}`))
-    return { state: 'NotOwned' }
+    return { is: 'NotOwned' }
   const owner = code === 0 ? stdout.trim() : ''
-  if (owner !== '') return { state: 'Owned', owner }
+  if (owner !== '') return { is: 'Owned', owner }
   // Busybox's rpm can only open package files and answers this query with its usage. Machines that
   // have it have no database to ask.
-  if (!hasDatabase(machine)) return { state: 'NotOwned' }
-  return { state: 'Unknown', problem: stderr.trim().slice(0, 200) || `exit ${code}` }
+  if (!hasDatabase(machine)) return { is: 'NotOwned' }
+  return { is: 'Unknown', problem: stderr.trim().slice(0, 200) || `exit ${code}` }
 }
 
 /**

@@ -92,11 +92,11 @@ async function isNodeReady(
 ): Promise<boolean | undefined> {
   const deadline = host.clock.mono() + RECOVERY_MS
   let readiness = await nodeReadiness(host, dataDir)
-  while (readiness.state === 'NoAnswer' && host.clock.mono() < deadline) {
+  while (readiness.is === 'NoAnswer' && host.clock.mono() < deadline) {
     await host.clock.sleep(POLL_MS, signal)
     readiness = await nodeReadiness(host, dataDir)
   }
-  switch (readiness.state) {
+  switch (readiness.is) {
     case 'Ready':
       return true
     case 'NotReady':

@@ -9,11 +9,11 @@ import { shortenLine } from '../../base/log-excerpt.ts'
 import type { Host, HttpsRequest, MachineFiles } from '../machine/host.ts'
 
 export type NodeReadiness =
-  | { readonly state: 'Ready'; readonly kubeletVersion: string }
-  | { readonly state: 'NotReady'; readonly kubeletVersion: string; readonly cause: string }
+  | { readonly is: 'Ready'; readonly kubeletVersion: string }
+  | { readonly is: 'NotReady'; readonly kubeletVersion: string; readonly cause: string }
   /** This says nothing about the node. A starting API server also answers 401 and 403. */
-  | { readonly state: 'NoAnswer'; readonly cause: string }
-  | { readonly state: 'NoCredentials' }
+  | { readonly is: 'NoAnswer'; readonly cause: string }
+  | { readonly is: 'NoCredentials' }
 
 const REQUEST_MS = 5000
 const MAX_CAUSE = 300
@@ -30,12 +30,12 @@ const nodeSchema = z.object({
 export async function nodeReadiness(host: Host, dataDir: string): Promise<NodeReadiness> {
   try {
     const request = requestForOwnNode(host.machine, dataDir)
-    if (request === undefined) return { state: 'NoCredentials' }
+    if (request === undefined) return { is: 'NoCredentials' }
     const { status, body } = await host.getHttps(request)
-    if (status !== 200) return { state: 'NoAnswer', cause: `HTTP status ${status}` }
+    if (status !== 200) return { is: 'NoAnswer', cause: `HTTP status ${status}` }
     return readinessOf(body)
   } catch (error) {
-    return { state: 'NoAnswer', cause: shortenLine(messageOf(error), MAX_CAUSE) }
+    return { is: 'NoAnswer', cause: shortenLine(messageOf(error), MAX_CAUSE) }
   }
 }
 
@@ -62,7 +62,7 @@ function readinessOf(body: string): NodeReadiness {
   const { nodeInfo, conditions } = nodeSchema.parse(JSON.parse(body)).status
   const ready = conditions.find(({ type }) => type === 'Ready')
   const { kubeletVersion } = nodeInfo
-  if (ready?.status === 'True') return { state: 'Ready', kubeletVersion }
+  if (ready?.status === 'True') return { is: 'Ready', kubeletVersion }
   const cause = ready?.message || 'the kubelet gives no reason'
-  return { state: 'NotReady', kubeletVersion, cause: shortenLine(cause, MAX_CAUSE) }
+  return { is: 'NotReady', kubeletVersion, cause: shortenLine(cause, MAX_CAUSE) }
 }

@@ -135,7 +135,7 @@ function evaluateNode(
   { version }: Expected,
   { role }: Service,
 ): Partial<Observation> {
-  switch (readiness.state) {
+  switch (readiness.is) {
     case 'Ready':
       // The other release's status stays for about a minute if the kubelet reports nothing.
       return runsExactly(readiness.kubeletVersion, version)

@@ -165,8 +165,8 @@ function lastAnswerTracker(version: string): (seen: Observation) => Observation 
   let cause: string | undefined
   return (seen) => {
     const { readiness } = seen
-    if (readiness?.state === 'Ready') cause = undefined
-    if (readiness?.state === 'NotReady' && runsExactly(readiness.kubeletVersion, version))
+    if (readiness?.is === 'Ready') cause = undefined
+    if (readiness?.is === 'NotReady' && runsExactly(readiness.kubeletVersion, version))
       cause = readiness.cause
     if (seen.problem !== '' || cause === undefined) return seen
     return { ...seen, problem: 'the node was not Ready when the API server last answered', cause }

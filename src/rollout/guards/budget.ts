@@ -19,7 +19,7 @@ const requireClusterBudget: NodeGuard = (rollout, node, reconcile) => {
   const limit = reconcile.cluster.settings.clusterMaxUnavailable
   if (limit === undefined) return undefined
   const parsed = parseIntOrPercent(limit)
-  if (!parsed.ok)
+  if (parsed.is === 'Failed')
     return blocker(
       'BudgetReached',
       `invalid DROVER_CLUSTER_MAX_UNAVAILABLE ${limit}: ${parsed.error}`,

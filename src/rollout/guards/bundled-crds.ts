@@ -123,7 +123,7 @@ function recordedStepBack(
 /** No kubelet reports a release that was rolled back, but its charts may still be installed. */
 function undoneReleases({ plan }: Rollout, reconcile: Reconcile): readonly string[] {
   const failed = reconcile.servers
-    .filter((server) => isLabeledServer(server) && server.record?.ok === true)
+    .filter((server) => isLabeledServer(server) && server.record?.is === 'Ok')
     .flatMap((server) => Object.values(recordOf(server).past ?? {}))
     .filter(({ machine, attempts }) => machine !== 'Unchanged' || attempts > 1)
     .map(({ target }) => parseRelease(target))
@@ -164,7 +164,7 @@ function blockerForStepBack(step: RecordedStepBack, reconcile: Reconcile): Block
   const { to } = step
   const seen = reconcile.ask('crdInventory', 'now', READ_MAX_AGE_MS)
   if (seen === undefined || isOutdated(seen, reconcile)) return checking(to)
-  if (seen.ok) return firstBlocker(recordedChanges(step, seen.value), reconcile)
+  if (seen.is === 'Ok') return firstBlocker(recordedChanges(step, seen.value), reconcile)
   return refusal(unreadableCrdsReport(`the charts of ${to.text}`, seen.error, true), to, seen)
 }
 
@@ -190,7 +190,7 @@ const checking = (to: Version): Blocker =>
   blocker('CheckingCrds', `checking the CRDs that ${to.text} changes`)
 
 function refusal(report: CrdReport, to: Version, seen: Fresh<unknown>): Blocker {
-  const isTemporary = !seen.ok && seen.refused !== true
+  const isTemporary = seen.is === 'Failed' && seen.refused !== true
   const fix = `${report.fix} ${crdOverride(to, 'this Plan')}`
   return blocker('CrdsAtRisk', textOf({ ...report, fix }), {
     endedBy: isTemporary ? 'cluster' : 'person',
@@ -200,7 +200,7 @@ function refusal(report: CrdReport, to: Version, seen: Fresh<unknown>): Blocker 
 const reportOn = (change: ChartChange, seen: Answer<'crds'>): CrdReport | undefined =>
   crdReport(
     change,
-    seen.ok ? crdHazardOf(change, seen.value) : { kind: 'Unreadable', why: seen.error },
+    seen.is === 'Ok' ? crdHazardOf(change, seen.value) : { is: 'Unreadable', why: seen.error },
   )
 
 function textOf({ message, fix, commands }: CrdReport): string {
@@ -215,7 +215,7 @@ export function warnAboutCrds(rollout: Rollout, reconcile: Reconcile): void {
   const installed = reconcile.answer('crdInventory', 'now')
   const changes = claimed.flatMap((server) => {
     const { known, stepBack } = crdRisksOf(rollout, server, reconcile)
-    if (stepBack === undefined || installed?.ok !== true) return known
+    if (stepBack === undefined || installed?.is !== 'Ok') return known
     return [...known, ...recordedChanges(stepBack, installed.value)]
   })
   for (const change of changes) {

@@ -140,7 +140,7 @@ function requireRecentSnapshot(rollout: Rollout, reconcile: Reconcile): Blocker 
   const seen = reconcile.answer('snapshots', 'etcd')
   if (seen === undefined || now.mono - seen.at > LIST_VALID_MS)
     return blocker('NoRecentEtcdSnapshot', 'waiting for the list of etcd snapshots')
-  if (!seen.ok)
+  if (seen.is === 'Failed')
     return blocker(
       seen.refused === true ? 'Refused' : 'NoRecentEtcdSnapshot',
       `cannot list etcd snapshots: ${seen.error}`,

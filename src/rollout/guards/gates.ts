@@ -117,7 +117,7 @@ function checkGate(gate: GateSpec, context: GateContext, reconcile: Reconcile): 
   const { pollMs = POLL_MS } = context
   const seen = reconcile.ask('gate', key, isOld ? 0 : pollMs, { namespace, check })
   if (seen === undefined || isOld) return { met: 'unknown', why: 'not evaluated yet' }
-  if (!seen.ok)
+  if (seen.is === 'Failed')
     return {
       met: false,
       why: `cannot evaluate the check: ${seen.error}`,
@@ -154,7 +154,7 @@ function evaluateResult(
   seen: GateSeen,
   node: NodeView | undefined,
 ): { met: boolean; message: string } {
-  if (seen.kind === 'verdict') return seen
+  if (seen.is === 'verdict') return seen
   const present = onNode(check) ? seen.pods.filter((pod) => pod.node === node?.name) : seen.pods
   const [first] = present
   if (first === undefined) return { met: true, message: '' }
@@ -166,10 +166,10 @@ function evaluateResult(
   }
 }
 
-const onNode = (check: GateCheck): boolean => check.kind === 'podsAbsent' && check.onNode
+const onNode = (check: GateCheck): boolean => check.is === 'podsAbsent' && check.onNode
 
 function blockedBy(check: GateCheck): { blockedBy?: string } {
-  return check.kind === 'object' && check.name !== undefined
+  return check.is === 'object' && check.name !== undefined
     ? { blockedBy: `${check.of}/${check.namespace ?? ''}/${check.name}` }
     : {}
 }

@@ -103,10 +103,10 @@ export const stopsForDamage = (rollout: Rollout): boolean =>
 const needsBaseline = ({ rules, state: { health } }: Rollout): boolean =>
   rules.release.soakMs !== undefined && health?.baseline === undefined && !health?.refused
 
-type FaultyComponent = Extract<Component, { state: 'Down' | 'Settling' }>
+type FaultyComponent = Extract<Component, { is: 'Down' | 'Settling' }>
 
 const isFaulty = (component: Component): component is FaultyComponent =>
-  component.state === 'Down' || component.state === 'Settling'
+  component.is === 'Down' || component.is === 'Settling'
 
 function holdsRollout(
   { id, reason, extent }: FaultyComponent,
@@ -126,7 +126,7 @@ function blockerOf(holding: readonly Component[]): Blocker {
   const hasNewCharts = holding.some(({ id }) => id === NEW_CHARTS)
   // A new release may be repairing a chart, which needs no operator.
   const down = holding
-    .filter((component) => component.state === 'Down')
+    .filter((component) => component.is === 'Down')
     .filter(({ id, reason }) => !isChart(id) || !(hasNewCharts || reason === 'Recovering'))
   if (down.length === 0)
     return blocker(

@@ -52,7 +52,7 @@ function lockOf(reconcile: Reconcile): Lock {
   })
   const seen = reconcile.answer('kured', 'lock')
   if (seen === undefined) return unknown("reading kured's reboot lock")
-  if (!seen.ok) {
+  if (seen.is === 'Failed') {
     if (seen.refused === true)
       return {
         holder: 'unknown',
@@ -151,12 +151,12 @@ export function acquireKuredLock(rollout: Rollout, reconcile: Reconcile): Blocke
 
 function write(rollout: Rollout, what: 'acquire' | 'release', reconcile: Reconcile): void {
   const seen = reconcile.answer('kured', 'lock')
-  if (seen?.ok !== true || seen.value === null) return
+  if (seen?.is !== 'Ok' || seen.value === null) return
   const { uid, resourceVersion } = seen.value
   const value = what === 'acquire' ? ourLock(reconcile.cluster, seen.value) : null
   reconcile.step('kured', [
     {
-      do: 'lockKured',
+      is: 'lockKured',
       plan: rollout.key,
       daemonSet: reconcile.cluster.settings.kured,
       uid,

@@ -50,7 +50,7 @@ function isObserved(rollout: Rollout, reconcile: Reconcile): boolean {
     reconcile.timers.keepAndGetStart('stepEnded', `${key} ${hash}`).mono +
     shortestObservationMs(plans)
   const last = reconcile.answer('addOns', '')
-  if (last?.ok === true && last.at >= end)
+  if (last?.is === 'Ok' && last.at >= end)
     return rules.workloads !== 'Protect' || !hasUnreadSuspects(rollout, end, reconcile)
   // A pod that keeps crashing is Ready in between, so a single read could miss it.
   const addOns = readAddOns(ADD_ON_POLL_MS.awaited, storedRecord(reconcile), reconcile, {

@@ -25,7 +25,7 @@ import { type NodeGuard, reasonGiven } from './guard.ts'
 import { overtakes } from './queue.ts'
 
 export const requireReadableRecord: NodeGuard = (_rollout, node) =>
-  node.record === undefined || node.record.ok
+  node.record === undefined || node.record.is === 'Ok'
     ? undefined
     : blocker(
         'RecordUnreadable',

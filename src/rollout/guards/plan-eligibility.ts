@@ -184,7 +184,7 @@ export const requireConcurrency = ({ plan }: Pick<Rollout, 'plan'>): Blocker | u
 export const requireValidDrainTimeout: PlanGuard = ({ plan, rules }) => {
   if (plan.spec.drain === undefined || rules.drain.timeoutMs !== undefined) return undefined
   const timeout = drainTimeoutMs(plan.spec.drain)
-  if (timeout.ok) return undefined
+  if (timeout.is === 'Ok') return undefined
   const fix = durationFix(String(plan.spec.drain.timeout))
   return blocker('PlanInvalid', faultText({ message: timeout.error, fix }))
 }

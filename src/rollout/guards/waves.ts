@@ -119,7 +119,9 @@ function matching(
   nodes: readonly NodeView[],
 ): readonly NodeView[] {
   const compiled = compileLabelSelector(nodeSelector)
-  return nodes.filter(({ labels }) => compiled.ok && matchesSelector(compiled.selector, labels))
+  return nodes.filter(
+    ({ labels }) => compiled.is === 'Ok' && matchesSelector(compiled.selector, labels),
+  )
 }
 
 const canRunJob = (rollout: Rollout, node: NodeView): boolean =>

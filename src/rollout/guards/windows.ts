@@ -30,7 +30,7 @@ export const requireWindowOpen: PlanGuard = (rollout, { cluster }) => {
   const { plan } = rollout
   if (plan.spec.window === undefined || rollout.urgent === true) return undefined
   const parsed = parseWindow(plan.spec.window)
-  if (!parsed.ok || isInside(parsed.window, cluster.now.wall)) return undefined
+  if (parsed.is === 'Failed' || isInside(parsed.window, cluster.now.wall)) return undefined
   const opens = nextOpening(parsed.window, cluster.now.wall)
   if (opens === undefined) {
     const why = (plan.spec.window.days ?? []).length === 0 ? ': spec.window.days is empty' : ''

@@ -41,7 +41,7 @@ export function beginWatch(
   const target = targetOf(rollout)
   const now = stampNow(reconcile)
   const own = rollout.state.health
-  const known = health.components.filter(({ state }) => state !== 'AlreadyDown').map(({ id }) => id)
+  const known = health.components.filter(({ is }) => is !== 'AlreadyDown').map(({ id }) => id)
   const record = nextRound(rollout, health.record, known, addOns, reconcile)
   const faults = addOns.is === 'Read' ? addOnFaults(addOns, record, reconcile) : []
   const worse = faults.filter(({ extent }) => extent !== 'AsBefore').map(({ id }) => id)

@@ -116,7 +116,7 @@ export function awaitCharts(
   if (charts === undefined) return { charts: currentCharts(reconcile) }
   if (wait.is === 'None' || (addOns.is !== 'Read' && !isPending(addOns))) return { charts }
   const message = `the charts of ${wait.version} have not been checked yet`
-  const common = { id: NEW_CHARTS, state: 'Settling', message } as const
+  const common = { id: NEW_CHARTS, is: 'Settling', message } as const
   if (wait.is === 'LastServer') return { charts, awaited: { ...common, reason: 'NodeInProgress' } }
   const report = addOns.is === 'Read' ? addOns : undefined
   const at = report?.at ?? Number.NEGATIVE_INFINITY

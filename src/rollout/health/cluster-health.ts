@@ -69,7 +69,7 @@ export function evaluateHealth(reconcile: Reconcile, gateFaults: GateFaults): He
         ...nextComponentState(before, evidence),
       }
     })
-    .filter(({ state }) => state !== 'Up')
+    .filter(({ is }) => is !== 'Up')
     .concat(awaited ?? [])
   if (components.some(isAboutToChange)) reconcile.timers.keepRunning('unsettled', 'cluster')
   const notReturned = addOns.is === 'Read' ? findNotReturned(addOns, record, reconcile) : undefined
@@ -165,7 +165,7 @@ function withStates(record: HealthRecord, components: readonly Component[]): Hea
     baseline: record.baseline && Object.fromEntries(remaining),
     late: remaining.length === 0 ? undefined : record.late,
     offline: listed(record.offline?.filter((id) => notUp.has(id)) ?? []),
-    problems: listed(components.filter(({ state }) => state === 'Down').map(({ id }) => id)),
+    problems: listed(components.filter(({ is }) => is === 'Down').map(({ id }) => id)),
   }
 }
 

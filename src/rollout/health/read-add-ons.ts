@@ -55,24 +55,24 @@ export function readAddOns(
     appliedSince,
   })
   if (lacksPods) return { is: 'Awaited' }
-  if (answer?.ok === true && reconcile.now.mono - answer.at <= maxAgeMs + LATE_MS) {
+  if (answer?.is === 'Ok' && reconcile.now.mono - answer.at <= maxAgeMs + LATE_MS) {
     const { value, at } = answer
     return 'refused' in value ? { is: 'Refused', why: value.refused } : { is: 'Read', at, ...value }
   }
   if (reconcile.timers.keepAndCheckElapsed('addOnsUnreadable', 'cluster', UNREADABLE_MS))
     return { is: 'Unreadable' }
-  return { is: answer?.ok === false ? 'Failing' : 'Awaited' }
+  return { is: answer?.is === 'Failed' ? 'Failing' : 'Awaited' }
 }
 
 /** Whatever its age, and without asking for another. */
 export function lastAddOnReport(reconcile: Reconcile): AddOnReport | undefined {
   const answer = reconcile.answer('addOns', '')
-  return answer?.ok !== true || 'refused' in answer.value ? undefined : answer.value
+  return answer?.is !== 'Ok' || 'refused' in answer.value ? undefined : answer.value
 }
 
 function intervalOf(pollMs: number, neededAt: number | undefined, reconcile: Reconcile): number {
   const last = reconcile.answer('addOns', '')
-  if (last?.ok !== true) return pollMs
+  if (last?.is !== 'Ok') return pollMs
   if ('refused' in last.value) return ADD_ON_POLL_MS.idle
   const polls = Math.ceil((last.value.requests ?? 0) / REQUESTS_PER_POLL)
   const intervalMs = Math.max(pollMs, polls * Math.min(pollMs, ADD_ON_POLL_MS.rollout))

@@ -34,17 +34,17 @@
 export type Explanation = 'NodeInProgress' | 'WaitingForServers'
 
 export type ComponentState =
-  | { readonly state: 'Up' }
-  | { readonly state: 'AlreadyDown' }
-  | { readonly state: 'Settling'; readonly reason: Explanation }
+  | { readonly is: 'Up' }
+  | { readonly is: 'AlreadyDown' }
+  | { readonly is: 'Settling'; readonly reason: Explanation }
   | {
-      readonly state: 'Settling'
+      readonly is: 'Settling'
       readonly reason: 'Unavailable' | 'Flapping' | 'AwaitingCharts'
       /** As a stamp. */
       readonly deadline: number
     }
   | {
-      readonly state: 'Down'
+      readonly is: 'Down'
       readonly reason: 'Unavailable' | 'Flapping' | 'Recovering' | 'Unobserved'
     }
 
@@ -75,35 +75,35 @@ export type Evidence =
 export function nextComponentState(before: StoredState, evidence: Evidence): ComponentState {
   switch (evidence.is) {
     case 'Unobserved':
-      return before === 'Down' ? { state: 'Down', reason: 'Unobserved' } : { state: before }
+      return before === 'Down' ? { is: 'Down', reason: 'Unobserved' } : { is: before }
     case 'Working':
-      if (before === 'Down' && !evidence.hasLasted) return { state: 'Down', reason: 'Recovering' }
-      if (!evidence.isFlawless) return { state: 'AlreadyDown' }
-      return { state: before === 'AlreadyDown' && !evidence.hasLasted ? 'AlreadyDown' : 'Up' }
+      if (before === 'Down' && !evidence.hasLasted) return { is: 'Down', reason: 'Recovering' }
+      if (!evidence.isFlawless) return { is: 'AlreadyDown' }
+      return { is: before === 'AlreadyDown' && !evidence.hasLasted ? 'AlreadyDown' : 'Up' }
     case 'Explained':
       return before === 'Down'
-        ? { state: 'Down', reason: 'Unavailable' }
-        : { state: 'Settling', reason: evidence.by }
+        ? { is: 'Down', reason: 'Unavailable' }
+        : { is: 'Settling', reason: evidence.by }
     case 'Unavailable':
     case 'Flapping':
       return before === 'Down' || evidence.hasLasted
-        ? { state: 'Down', reason: evidence.is }
-        : { state: 'Settling', reason: evidence.is, deadline: evidence.deadline }
+        ? { is: 'Down', reason: evidence.is }
+        : { is: 'Settling', reason: evidence.is, deadline: evidence.deadline }
   }
 }
 
 /** Times are stamps. */
 export type Soak =
-  | { readonly state: 'WaitingForNodes' }
-  | { readonly state: 'Interrupted' }
+  | { readonly is: 'WaitingForNodes' }
+  | { readonly is: 'Interrupted' }
   | {
-      readonly state: 'Soaking' | 'Overdue'
+      readonly is: 'Soaking' | 'Overdue'
       readonly healthySince: number
       /** Roughly when a controller last watched. */
       readonly checkedAt: number
     }
-  | { readonly state: 'Qualified'; readonly healthySince: number; readonly qualifiedAt: number }
-  | { readonly state: 'Failing'; readonly qualifiedAt: number }
+  | { readonly is: 'Qualified'; readonly healthySince: number; readonly qualifiedAt: number }
+  | { readonly is: 'Failing'; readonly qualifiedAt: number }
 
 export interface SoakFacts {
   readonly now: number
@@ -120,25 +120,25 @@ export const OVERDUE_MS = 3_600_000
 export function nextSoak(soak: Soak, facts: SoakFacts): Soak {
   const { now, soakMs, isComplete, isHealthy, mayQualify } = facts
   const started: Soak = isHealthy
-    ? { state: 'Soaking', healthySince: now, checkedAt: now }
-    : { state: 'Interrupted' }
-  switch (soak.state) {
+    ? { is: 'Soaking', healthySince: now, checkedAt: now }
+    : { is: 'Interrupted' }
+  switch (soak.is) {
     case 'WaitingForNodes':
       return isComplete ? started : soak
     case 'Interrupted':
       return started
     case 'Soaking':
     case 'Overdue': {
-      if (!isHealthy) return { state: 'Interrupted' }
+      if (!isHealthy) return { is: 'Interrupted' }
       const end = soak.healthySince + soakMs
       if (now >= end && isComplete && mayQualify)
-        return { state: 'Qualified', healthySince: soak.healthySince, qualifiedAt: now }
-      return { ...soak, state: now >= end + OVERDUE_MS ? 'Overdue' : 'Soaking' }
+        return { is: 'Qualified', healthySince: soak.healthySince, qualifiedAt: now }
+      return { ...soak, is: now >= end + OVERDUE_MS ? 'Overdue' : 'Soaking' }
     }
     case 'Qualified':
-      return isHealthy ? soak : { state: 'Failing', qualifiedAt: soak.qualifiedAt }
+      return isHealthy ? soak : { is: 'Failing', qualifiedAt: soak.qualifiedAt }
     case 'Failing':
-      return isHealthy ? { ...soak, state: 'Qualified', healthySince: now } : soak
+      return isHealthy ? { ...soak, is: 'Qualified', healthySince: now } : soak
   }
 }
 

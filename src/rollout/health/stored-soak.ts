@@ -4,24 +4,23 @@ import type { Soak } from './states.ts'
 
 /** The stored soak of one version stays until the Plan is complete with the next. */
 export function soakOf({ soak }: Pick<PlanState, 'soak'>, version: string): Soak {
-  if (soak?.version !== version) return { state: 'WaitingForNodes' }
+  if (soak?.version !== version) return { is: 'WaitingForNodes' }
   const { healthySince, qualifiedAt, checkedAt, overdue } = soak
   if (healthySince === undefined)
-    return qualifiedAt === undefined ? { state: 'Interrupted' } : { state: 'Failing', qualifiedAt }
-  if (qualifiedAt !== undefined) return { state: 'Qualified', healthySince, qualifiedAt }
+    return qualifiedAt === undefined ? { is: 'Interrupted' } : { is: 'Failing', qualifiedAt }
+  if (qualifiedAt !== undefined) return { is: 'Qualified', healthySince, qualifiedAt }
   const state = overdue === true ? 'Overdue' : 'Soaking'
-  return { state, healthySince, checkedAt: checkedAt ?? healthySince }
+  return { is: state, healthySince, checkedAt: checkedAt ?? healthySince }
 }
 
-export const hasQualified = ({ state }: Soak): boolean =>
-  state === 'Qualified' || state === 'Failing'
+export const hasQualified = ({ is }: Soak): boolean => is === 'Qualified' || is === 'Failing'
 
 export function storedSoak(
-  { state, ...times }: Soak,
+  { is, ...times }: Soak,
   { hash, version }: { readonly hash: string; readonly version: string },
   before: PlanState['soak'],
 ): PlanState['soak'] {
-  if (state === 'WaitingForNodes') return before
+  if (is === 'WaitingForNodes') return before
   return {
     ...(before?.version === version ? before : {}),
     hash,
@@ -29,7 +28,7 @@ export function storedSoak(
     healthySince: undefined,
     checkedAt: undefined,
     qualifiedAt: undefined,
-    overdue: state === 'Overdue' || undefined,
+    overdue: is === 'Overdue' || undefined,
     ...times,
   }
 }

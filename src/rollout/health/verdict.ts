@@ -43,12 +43,12 @@ export function unreadableVerdict(addOns: AddOns): Required<Verdict> | undefined
 
 /** What may be damage, because the baseline was taken after a server's upgrade. */
 export const unattributed = ({ components, record }: HealthResult): HealthResult['components'] =>
-  components.filter(({ id, state }) => record.late && state === 'AlreadyDown' && isAddOn(id))
+  components.filter(({ id, is }) => record.late && is === 'AlreadyDown' && isAddOn(id))
 
 /** Undefined while a read is awaited that may change it. */
 function verdictOf(health: HealthResult, before: HealthState): Verdict | undefined {
   const { components, addOns } = health
-  const down = components.filter((component) => component.state === 'Down')
+  const down = components.filter((component) => component.is === 'Down')
   const failing = down.filter(({ reason }) => reason === 'Unavailable' || reason === 'Flapping')
   if (failing.length > 0) return { state: 'Degraded', message: componentsSummary(failing) }
   if (down.length > 0)
@@ -89,9 +89,7 @@ export function advanceWatch(
   }
   const { episodes = 0, problems = [] } = before
   // A release that breaks something else in a degraded cluster is news too.
-  const hasSpread = components.some(
-    (other) => other.state === 'Down' && !problems.includes(other.id),
-  )
+  const hasSpread = components.some((other) => other.is === 'Down' && !problems.includes(other.id))
   const isNews = before.state !== 'Degraded' || (episodes === 0 && hasSpread)
   if (state !== 'Degraded' || !isNews) return next
   const earlier = now - before.since < RELAPSE_MS ? episodes : 0
@@ -108,7 +106,7 @@ function excusedBy(
   if (isNewRetry(retry, retrySeen))
     return excusesFor(
       components
-        .filter(({ id, state }) => state === 'Down' || (state === 'Settling' && nodeNameOf(id)))
+        .filter(({ id, is }) => is === 'Down' || (is === 'Settling' && nodeNameOf(id)))
         .map(({ id }) => id),
     )
   if (excused === undefined) return undefined

@@ -57,7 +57,7 @@ export function createHelperPod(
   const { name = '', labels } = pod.metadata ?? {}
   const about = stepAbout(labels?.[LABEL_ROLE], name)
   reconcile.wantedPods.add(name)
-  if (!reconcile.hasStep(about)) reconcile.step(about, [{ do: 'createPod', pod }], urgency)
+  if (!reconcile.hasStep(about)) reconcile.step(about, [{ is: 'createPod', pod }], urgency)
 }
 
 export const creationErrorOf = (role: HelperRole, name: string, { cluster }: Reconcile) =>
@@ -68,7 +68,7 @@ export function deleteUnwantedPods(reconcile: Reconcile): void {
     if (deleting || reconcile.wantedPods.has(name)) continue
     reconcile.step(
       stepAbout(labels[LABEL_ROLE], name),
-      [{ do: 'deletePod', pod: { namespace, name, uid }, graceSeconds: 0 }],
+      [{ is: 'deletePod', pod: { namespace, name, uid }, graceSeconds: 0 }],
       { canWait: pulled && labels[LABEL_ROLE] === 'pull' },
     )
   }

@@ -77,7 +77,7 @@ export function hasBegun(
   if (reconcile.nodesInSlots(key).some(isClaimed)) return true
   const hasPeerBegun = peersOf(rollout, reconcile).some((peer) => {
     const stored = storedHistoryOf(peer.plan)
-    const record = stored.ok ? stored.history.rollouts.at(-1) : undefined
+    const record = stored.is === 'Ok' ? stored.history.rollouts.at(-1) : undefined
     return peer.version === rollout.version && continuesRecord(peer, record)
   })
   return hasPeerBegun && wouldInstall(rollout)

@@ -17,7 +17,7 @@ import { isCurrentServer } from './before.ts'
 const historiesOf = ({ rollouts }: Reconcile): PlanHistory[] =>
   [...rollouts.values()].flatMap(({ plan }) => {
     const stored = storedHistoryOf(plan)
-    return stored.ok ? stored.history : []
+    return stored.is === 'Ok' ? stored.history : []
   })
 
 export const recordedCrds = (reconcile: Reconcile): ReleaseCrds[] =>
@@ -56,7 +56,7 @@ export function crdsToRecord(rollout: Rollout, reconcile: Reconcile): ReleaseCrd
   const cameInTime = reconcile.timers.peek('crdsRead', subject) !== undefined
   if (!cameInTime && hasServerStarted(rollout, reconcile)) return undefined
   const seen = reconcile.answer('crdInventory', subject)
-  if (seen?.ok !== true) {
+  if (seen?.is !== 'Ok') {
     if (seen?.refused !== true) reconcile.ask('crdInventory', subject, Infinity)
     return undefined
   }

@@ -32,7 +32,7 @@ import { recordedOutcome } from './outcome.ts'
 /** The stored records, and then those of later rollouts that have none. Oldest first. */
 export function rolloutRecordsOf(plan: Plan, allNodes: readonly NodeView[]): RolloutRecord[] {
   const parsed = storedHistoryOf(plan)
-  const stored = parsed.ok ? parsed.history.rollouts : []
+  const stored = parsed.is === 'Ok' ? parsed.history.rollouts : []
   const runs = unrecordedRuns(plan, stored, allNodes)
   if (runs.length === 0) return stored
   const nodes = [...selectNodes(plan, allNodes).selected.values()]

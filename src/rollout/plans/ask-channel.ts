@@ -18,8 +18,8 @@ import { cannotResolve, stillResolving, type VersionProblem } from '../reconcile
 import type { TimedChannelAnswer } from './sightings.ts'
 
 export type Asked = (
-  | ({ readonly ok: true } & TimedChannelAnswer)
-  | { readonly ok: false; readonly problem: VersionProblem }
+  | ({ readonly is: 'Ok' } & TimedChannelAnswer)
+  | { readonly is: 'Failed'; readonly problem: VersionProblem }
 ) & {
   /** The versions that the channel itself names as withdrawn. */
   readonly withdrawn?: readonly string[] | undefined
@@ -52,15 +52,15 @@ function ask(
       ? settings.planPollingIntervalMs
       : Math.max(1000, settings.channelAgreementMs / 4)
   const seen = reconcile.ask('channel', url, maxAgeMs, { latestVersion })
-  if (seen?.ok !== true) return seen && { ok: false, problem: cannotResolve(what, seen.error) }
+  if (seen?.is !== 'Ok') return seen && { is: 'Failed', problem: cannotResolve(what, seen.error) }
   const { version, withdrawn } =
     typeof seen.value === 'string' ? { version: seen.value, withdrawn: [] } : seen.value
   if (version === undefined) {
     const why = `it has no release, and has withdrawn ${upToFive(withdrawn.map(toReleaseForm))}`
-    return { ok: false, problem: cannotResolve(what, why), withdrawn }
+    return { is: 'Failed', problem: cannotResolve(what, why), withdrawn }
   }
   // Use the time of the response, not of this reconcile.
-  return { ok: true, version, withdrawn, atMs: now.wall + (now.skew ?? 0) - (now.mono - seen.at) }
+  return { is: 'Ok', version, withdrawn, atMs: now.wall + (now.skew ?? 0) - (now.mono - seen.at) }
 }
 
 /**
@@ -70,14 +70,14 @@ function ask(
 export function askChannel(url: string, behind: number, asker: Asker, reconcile: Reconcile): Asked {
   const seen = ask(url, `channel ${withoutPassword(url)}`, asker, reconcile)
   if (seen === undefined)
-    return { ok: false, problem: stillResolving('waiting for the channel server to respond') }
-  if (!seen.ok) return seen
+    return { is: 'Failed', problem: stillResolving('waiting for the channel server to respond') }
+  if (seen.is === 'Failed') return seen
   const named = parseVersion(seen.version)
   if (named === undefined || behind === 0) return seen
   const minor = minorBehind(named, behind, reconcile.servers)
   if (minor >= named.minor) return seen
   const earlier = askMinor({ ...named, minor }, 'release.minorsBehind', asker, reconcile)
-  if (!earlier.ok) return earlier
+  if (earlier.is === 'Failed') return earlier
   const times = [earlier.atMs, seen.atMs]
   return { ...earlier, atMs: Math.max(...times), oldestMs: Math.min(...times) }
 }
@@ -98,16 +98,16 @@ function askMinor(minor: Version, purpose: string, asker: Asker, reconcile: Reco
   const seen = ask(url, what, asker, reconcile)
   if (seen === undefined)
     return {
-      ok: false,
+      is: 'Failed',
       problem: stillResolving(
         `waiting for the channel server to return the latest ${name} release`,
       ),
     }
-  if (!seen.ok) return seen
+  if (seen.is === 'Failed') return seen
   const version = parseVersion(seen.version)
   return version?.distribution === minor.distribution && minorName(version) === name
     ? seen
-    : { ok: false, problem: cannotResolve(what, `it returned ${seen.version}`) }
+    : { is: 'Failed', problem: cannotResolve(what, `it returned ${seen.version}`) }
 }
 
 export const askStep = (minor: Version, asker: Asker, reconcile: Reconcile): Asked =>

@@ -76,8 +76,8 @@ export function soakEndFor(
     const { soakMs } = reconcile.rules(key).release
     if (soakMs === undefined || soak === undefined || soak.hash !== plan.status.latestHash) continue
     const current = soakOf(state, soak.version)
-    if (current.state === 'Qualified') continue
-    if (current.state !== 'Soaking') return undefined
+    if (current.is === 'Qualified') continue
+    if (current.is !== 'Soaking') return undefined
     const soaked = releases.find((release) => release.version === soak.version)
     const isWorthIt = soaked !== undefined && isUsable(soaked) && !isLower(version, soak.version)
     if (isWorthIt) ends.push(current.healthySince + soakMs)

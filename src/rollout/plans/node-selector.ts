@@ -41,7 +41,7 @@ function matcherOf(plan: Plan): (node: NodeView) => boolean {
     return (node) => marks.has(restartMarkOf(node))
   }
   const compiled = compileLabelSelector(plan.spec.nodeSelector)
-  return ({ labels }) => compiled.ok && matchesSelector(compiled.selector, labels)
+  return ({ labels }) => compiled.is === 'Ok' && matchesSelector(compiled.selector, labels)
 }
 
 /**

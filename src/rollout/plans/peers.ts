@@ -27,7 +27,7 @@ export function peersOn(url: string, reconcile: Reconcile): readonly Peer[] {
       view.plan.spec.channel === url &&
       (view.plan.spec.version ?? '') === '' &&
       view.plan.metadata.deletionTimestamp === undefined &&
-      view.state.ok
+      view.state.is === 'Ok'
         ? [{ key: view.key, plan: view.plan, state: view.state.value ?? { v: 1 } }]
         : [],
     ),

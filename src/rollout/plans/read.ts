@@ -118,7 +118,7 @@ function readPlan(view: ReadablePlan, reconcile: Reconcile): Rollout {
 }
 
 function planStateOf({ state }: ReadablePlan): Pick<Rollout, 'state' | 'stateError'> {
-  if (!state.ok) return { state: { v: 1 }, stateError: state.error }
+  if (state.is === 'Failed') return { state: { v: 1 }, stateError: state.error }
   return { state: state.value ?? { v: 1 }, stateError: undefined }
 }
 
@@ -137,7 +137,7 @@ function hashOf(plan: Plan, version: string, secrets: PlanSecrets): string {
     latestVersion: version,
     secrets: secrets.found,
   })
-  return computed.ok ? computed.hash : ''
+  return computed.is === 'Ok' ? computed.hash : ''
 }
 
 function isUrgentStart(request: StartRequest | undefined, { spec }: Plan, goal: Goal): boolean {
@@ -171,7 +171,7 @@ export function selectorError({ spec, metadata }: Plan): string | undefined {
     compileLabelSelector(spec.nodeSelector),
     makeRequirement(planLabel(metadata.name), 'exists', []),
   ]
-  return asked.flatMap((part) => (part.ok ? [] : [part.error]))[0]
+  return asked.flatMap((part) => (part.is === 'Ok' ? [] : [part.error]))[0]
 }
 
 /** Records the policy that applies to a new hash. Returns undefined when nothing changes. */
@@ -206,7 +206,7 @@ function readSecrets(plan: Plan, reconcile: Reconcile): PlanSecrets {
     // Read again when the Secret's metadata changes: the controller drops the old answer then.
     const seen = reconcile.ask('secret', name, Number.POSITIVE_INFINITY)
     if (seen === undefined) problem ??= `waiting to read Secret ${name}`
-    else if (!seen.ok) problem ??= `cannot read Secret ${name}: ${seen.error}`
+    else if (seen.is === 'Failed') problem ??= `cannot read Secret ${name}: ${seen.error}`
     else if (seen.value === null) missing.add(name)
     else found.set(name, seen.value)
   }

@@ -63,7 +63,9 @@ export const canChannelMove = ({ spec }: Plan, target: string, { servers }: Reco
 /** Under a policy, agents get their first step only when the servers have finished it. */
 const awaitsFirstStep = ({ rules }: Requester, { cluster }: Reconcile): boolean =>
   rules.stepThroughMinors &&
-  cluster.plans.some((view) => view.plan && view.state.ok && view.state.value?.step !== undefined)
+  cluster.plans.some(
+    (view) => view.plan && view.state.is === 'Ok' && view.state.value?.step !== undefined,
+  )
 
 /** Those that a policy has chosen, or that were taken before the Plan lost its path. */
 function unlistedSteps(target: Version, requester: Requester, reconcile: Reconcile): Version[] {
@@ -79,7 +81,7 @@ function recordedSteps(
   reconcile: Reconcile,
 ): string[] {
   const stored = storedHistoryOf(plan)
-  const records = stored.ok ? stored.history.rollouts : []
+  const records = stored.is === 'Ok' ? stored.history.rollouts : []
   const request = records.at(-1)?.request
   if (request === undefined) return []
   const isSameRequest =

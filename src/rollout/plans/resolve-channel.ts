@@ -56,7 +56,7 @@ export function resolveChannel(follower: ChannelFollower, reconcile: Reconcile):
   const subscription = subscriptionTo(url, follower, reconcile)
   const { asked, channel } = pollChannel(subscription, reconcile)
   const silence = silenceOf(asked, follower, reconcile)
-  const problem = asked.ok ? undefined : asked.problem
+  const problem = asked.is === 'Ok' ? undefined : asked.problem
   if (channel.answer === undefined) return { version: '', problem, ...stored(silence, follower) }
 
   const choice = chooseFrom(channel, channel.answer, subscription, reconcile)
@@ -119,7 +119,7 @@ function pollChannel(
   const behind = minorsBehindOf(subscription)
   const asker = { plan, latestVersion: known.version ?? '', track: known }
   const asked = askChannel(known.url, behind, asker, reconcile)
-  const prepared = asked.ok ? atDistance(known, behind, asked.version, peers) : known
+  const prepared = asked.is === 'Ok' ? atDistance(known, behind, asked.version, peers) : known
   return { asked, channel: { ...followed(prepared, asked, reconcile), url: known.url } }
 }
 
@@ -285,7 +285,7 @@ function atDistance(
 function followed(track: Track, asked: Asked, reconcile: Reconcile): Track {
   const { channelAgreementMs } = reconcile.cluster.settings
   const stamp = stampNow(reconcile)
-  const next = asked.ok ? considerSighting(track, asked, stamp, channelAgreementMs) : track
+  const next = asked.is === 'Ok' ? considerSighting(track, asked, stamp, channelAgreementMs) : track
   return withWithdrawn(next, asked.withdrawn ?? [], stamp)
 }
 
@@ -296,7 +296,7 @@ function silenceOf(
   reconcile: Reconcile,
 ): Pick<PlanState, 'silentSince' | 'silenceID'> {
   const isSilent =
-    !asked.ok &&
+    asked.is === 'Failed' &&
     (silentSince !== undefined ||
       (asked.problem.failed &&
         reconcile.timers.keepAndCheckElapsed('channelFailing', plan.metadata.uid, BRIEF_MS)))
@@ -312,7 +312,7 @@ function silenceOf(
 function clusterIDFor(rules: Rules, known: ChannelState, reconcile: Reconcile): string | undefined {
   if (known.clusterID !== undefined || rules.release.staggerMs === 0) return known.clusterID
   const seen = reconcile.ask('clusterID', '', Number.POSITIVE_INFINITY)
-  return seen?.ok === true ? seen.value || rules.policy?.uid : undefined
+  return seen?.is === 'Ok' ? seen.value || rules.policy?.uid : undefined
 }
 
 function releasesOf(
@@ -359,7 +359,7 @@ function followSteps(
     const name = minorName({ ...last, minor })
     const track = correctedTrack(channel.minors?.[name] ?? {}, reconcile)
     const asked = askStep({ ...last, minor }, { plan, latestVersion: version, track }, reconcile)
-    if (asked.ok || track.answer !== undefined)
+    if (asked.is === 'Ok' || track.answer !== undefined)
       minors[name] = trimmed(followed(track, asked, reconcile), step)
     if (step?.startsWith(`${name}.`))
       unconfirmed = whyUnconfirmed(step, asked, minors[name]?.candidate)
@@ -376,7 +376,7 @@ const withdrawnIn = (peers: readonly Peer[]): readonly string[] =>
 
 /** Why the version may have been withdrawn. A channel that fails is no reason. */
 function whyUnconfirmed(version: string, asked: Asked, candidate?: string): string | undefined {
-  if (!asked.ok) return asked.problem.failed ? undefined : asked.problem.message
+  if (asked.is === 'Failed') return asked.problem.failed ? undefined : asked.problem.message
   return candidate !== undefined && isLower(candidate, version)
     ? `the channel has just returned the lower version ${toReleaseForm(candidate)}; waiting to see if that lasts`
     : undefined

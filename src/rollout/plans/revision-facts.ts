@@ -14,7 +14,7 @@ export function revisionFactsOf(
   nodes: readonly NodeView[],
 ): RevisionFacts {
   const recorded = plans.flatMap((view) =>
-    view.plan !== undefined && view.state.ok ? (view.state.value?.withoutImage ?? []) : [],
+    view.plan !== undefined && view.state.is === 'Ok' ? (view.state.value?.withoutImage ?? []) : [],
   )
   return { withoutImage: new Set(recorded), running: serverVersions(nodes) }
 }

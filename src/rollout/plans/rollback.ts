@@ -36,7 +36,10 @@ export function rollbackPhaseOf(
 }
 
 export const phaseIn = (request: RollbackRequest, view: PlanView): RollbackPhase =>
-  rollbackPhaseOf(request, view.plan !== undefined && view.state.ok ? view.state.value : undefined)
+  rollbackPhaseOf(
+    request,
+    view.plan !== undefined && view.state.is === 'Ok' ? view.state.value : undefined,
+  )
 
 /** For a Plan on a channel, which keeps TO until the channel has a release after FROM. */
 export function rolledBackGoal(goal: Goal, request: RollbackRequest, state: PlanState): Goal {

@@ -60,7 +60,7 @@ export const isAtStep = ({ status }: Plan, step: Version): boolean =>
 export function isRetargeted(plan: Plan): boolean {
   const { metadata, spec } = plan
   const stored = storedHistoryOf(plan)
-  const last = stored.ok ? stored.history.rollouts.at(-1) : undefined
+  const last = stored.is === 'Ok' ? stored.history.rollouts.at(-1) : undefined
   if (last?.request === undefined || !isAborted(metadata.annotations, last.hash)) return false
   const { version = '' } = spec
   return version !== '' && !isSameVersion(version, last.request.target)

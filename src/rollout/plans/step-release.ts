@@ -18,19 +18,19 @@ interface Destination {
 }
 
 type StepRelease =
-  | { readonly ok: true; readonly version: Version }
-  | { readonly ok: false; readonly error: VersionProblem }
+  | { readonly is: 'Ok'; readonly version: Version }
+  | { readonly is: 'Failed'; readonly error: VersionProblem }
 
 export function releaseOfMinor(minor: Version, to: Destination, reconcile: Reconcile): StepRelease {
   const { target, release } = to
   const newest = newestOf(minor, to, reconcile)
-  if (!newest.ok || !isFromLaterMonth(newest.version, target)) return newest
+  if (newest.is === 'Failed' || !isFromLaterMonth(newest.version, target)) return newest
   const earlier = notBlocked(notLaterThan(newest.version, target), release)
   // A mirror may have only the releases that the channels name, so it takes known harm to leave them.
   const wouldLoseCrds = reasonsAgainst(reversibilityOf({ from: earlier, to: newest.version })).some(
     (reason) => reason.kind === 'BundledCrd' && reason.effect === 'Reinstalls',
   )
-  return target.distribution === 'k3s' || wouldLoseCrds ? { ok: true, version: earlier } : newest
+  return target.distribution === 'k3s' || wouldLoseCrds ? { is: 'Ok', version: earlier } : newest
 }
 
 function notBlocked(version: Version, release: ReleaseSpec): Version {
@@ -53,9 +53,9 @@ function newestOf(minor: Version, { goal, plan }: Destination, reconcile: Reconc
   const asked =
     chosen === undefined
       ? askStep(minor, { plan, latestVersion: goal.version }, reconcile)
-      : { ok: true as const, ...chosen }
+      : { is: 'Ok' as const, ...chosen }
   // `askStep` has checked the version.
-  return asked.ok
-    ? { ok: true, version: parseVersion(asked.version) ?? minor }
-    : { ok: false, error: asked.problem }
+  return asked.is === 'Ok'
+    ? { is: 'Ok', version: parseVersion(asked.version) ?? minor }
+    : { is: 'Failed', error: asked.problem }
 }

@@ -152,7 +152,7 @@ function awaitOtherPlans(route: Route, reconcile: Reconcile): Goal | undefined {
   // The agents follow the servers, which therefore need a version that the agents may install.
   if (route.current === undefined && minorsBetween(low, route.target) > 0) {
     const instead = releaseOfMinor(low, route, reconcile)
-    if (instead.ok && compareVersions(instead.version, stored) > 0)
+    if (instead.is === 'Ok' && compareVersions(instead.version, stored) > 0)
       return beginChosenStep(highest(instead.version, route.servers), route, reconcile)
   }
   return atStep(goal, stored, waits)
@@ -177,7 +177,7 @@ function followersOf(step: Version, reconcile: Reconcile): Participant[] {
 function beginNextStep(route: Route, reconcile: Reconcile): Goal | undefined {
   if (isTargetNext(route)) return prepareEtcdFor(route.target, route, reconcile)
   const next = releaseOfMinor(nextMinor(route), route, reconcile)
-  if (!next.ok) return unresolved(route, next.error)
+  if (next.is === 'Failed') return unresolved(route, next.error)
   return (
     prepareEtcdFor(next.version, route, reconcile) ??
     beginChosenStep(highest(next.version, route.servers), route, reconcile)
@@ -191,7 +191,7 @@ function prepareEtcdFor(next: Version, route: Route, reconcile: Reconcile): Goal
   const risk = skippedEtcd(low, next)
   if (risk === undefined) return undefined
   const newest = releaseOfMinor(low, route, reconcile)
-  if (!newest.ok) return unresolved(route, newest.error)
+  if (newest.is === 'Failed') return unresolved(route, newest.error)
   // The channel may have moved on to a release with the new etcd.
   const known =
     risk.severity === 'Blocks'

@@ -20,8 +20,8 @@ export interface Calendar {
 }
 
 export type CalendarResult =
-  | { readonly ok: true; readonly calendar: Calendar }
-  | { readonly ok: false; readonly error: string }
+  | { readonly is: 'Ok'; readonly calendar: Calendar }
+  | { readonly is: 'Failed'; readonly error: string }
 
 export type Opening =
   | { readonly open: true }
@@ -44,11 +44,11 @@ export function readCalendar(
   const read: { cron: Cron; zone: Zone; durationMs: number }[] = []
   for (const [index, window] of windows.entries()) {
     const [cron, zone] = [cronOf(window.start), zoneOf(window.timeZone)]
-    if (!cron.ok || !zone.ok || !isValidLength(window.durationMs))
-      return { ok: false, error: windowFaults(window, index).map(faultText).join(', ') }
+    if (cron.is === 'Failed' || zone.is === 'Failed' || !isValidLength(window.durationMs))
+      return { is: 'Failed', error: windowFaults(window, index).map(faultText).join(', ') }
     read.push({ cron: cron.cron, zone: zone.zone, durationMs: window.durationMs })
   }
-  return { ok: true, calendar: { windows: read, exclusions } }
+  return { is: 'Ok', calendar: { windows: read, exclusions } }
 }
 
 const cronOf = (start: string) => parseCron(withStandardNames(start))
@@ -67,8 +67,8 @@ export function windowFaults(
     faultAt(['spec', 'windows', index, field], problem, fix),
   ]
   return [
-    ...(cron.ok ? [] : fault('start', cron.error, cronFix(start))),
-    ...(zone.ok ? [] : fault('timeZone', zone.error, useValue(suggestZone(timeZone)))),
+    ...(cron.is === 'Ok' ? [] : fault('start', cron.error, cronFix(start))),
+    ...(zone.is === 'Ok' ? [] : fault('timeZone', zone.error, useValue(suggestZone(timeZone)))),
     ...(isValidLength(durationMs)
       ? []
       : fault('duration', 'must be greater than 0 and at most 168h')),

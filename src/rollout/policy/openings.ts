@@ -44,7 +44,7 @@ export function openingsOf(
 ): Openings | undefined {
   const parsed = spec === undefined ? undefined : window.parseWindow(spec)
   const parts = [
-    ...(parsed?.ok === true ? [ofWindow(parsed.window)] : []),
+    ...(parsed?.is === 'Ok' ? [ofWindow(parsed.window)] : []),
     ...(calendar === undefined ? [] : [ofCalendar(calendar)]),
   ]
   return parts.length === 0 ? undefined : { parts, from: [spec, calendar] }

@@ -5,7 +5,7 @@ import { restartRequestOf } from '../../api/state/restart.ts'
 import { metadataOf, type Selected, selectPolicy, unreadable } from './select.ts'
 
 export const namesPlan = (view: PolicyView, name: string): boolean =>
-  view.ok && view.policy.spec.planNames.includes(name)
+  view.is === 'Ok' && view.policy.spec.planNames.includes(name)
 
 /** Like `selectPolicy`, but a restart keeps the policy of its nodes' upgrades unless one names it. */
 export function policyInForce(plan: Plan, policies: readonly PolicyView[]): Selected {
@@ -14,8 +14,8 @@ export function policyInForce(plan: Plan, policies: readonly PolicyView[]): Sele
     return selectPolicy(plan, policies)
   const view = policies.find((candidate) => metadataOf(candidate).name === inherited)
   if (view === undefined) return selectPolicy(plan, policies)
-  if (view.ok) return { ok: true, policy: view.policy }
-  return { ok: false, contenders: [], blocker: unreadable(view.metadata, view.error) }
+  if (view.is === 'Ok') return { is: 'Ok', policy: view.policy }
+  return { is: 'Failed', contenders: [], blocker: unreadable(view.metadata, view.error) }
 }
 
 /**

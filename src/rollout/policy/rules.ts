@@ -128,14 +128,16 @@ function policyRulesFor(
       problem: blocker('PolicyUnreadable', 'waiting for the list of RolloutPolicies'),
     }
   const selected = policyInForce(plan, policies)
-  if (!selected.ok) {
+  if (selected.is === 'Failed') {
     const { blocker: problem, contenders } = selected
     const names = contenders.map((view) => metadataOf(view).name)
     return {
       ...defaults,
       problem,
       contenders: names,
-      subscribers: subscribersOf(contenders.flatMap((view) => (view.ok ? [view.policy] : []))),
+      subscribers: subscribersOf(
+        contenders.flatMap((view) => (view.is === 'Ok' ? [view.policy] : [])),
+      ),
     }
   }
   return selected.policy === undefined ? defaults : rulesUnder(settings)(selected.policy)
@@ -166,7 +168,7 @@ function withPolicy(policy: RolloutPolicy, settings: Settings): Rules {
     policy: { name: metadata.name, uid: metadata.uid },
     problem: problemOf(policy),
     calendar:
-      read.ok && (spec.windows.length > 0 || spec.exclusions.length > 0)
+      read.is === 'Ok' && (spec.windows.length > 0 || spec.exclusions.length > 0)
         ? read.calendar
         : undefined,
     subscribers: subscribersOf([policy]),
@@ -178,8 +180,8 @@ export function policyFaults(policy: RolloutPolicy): readonly Fault[] {
   const { spec } = policy
   const calendar = calendarOf(policy)
   return [
-    ...(calendar.ok ? [] : spec.windows.flatMap(windowFaults)),
-    ...(calendar.ok && isLeadTooLong(policy, calendar.calendar)
+    ...(calendar.is === 'Ok' ? [] : spec.windows.flatMap(windowFaults)),
+    ...(calendar.is === 'Ok' && isLeadTooLong(policy, calendar.calendar)
       ? [faultAt(['spec', 'lead'], 'must not be longer than the longest window in spec.windows')]
       : []),
     ...selectorFaults(['spec', 'planSelector'], spec.planSelector),
@@ -204,7 +206,7 @@ export const faultsOf = cachedByObject((policy: RolloutPolicy): readonly string[
 /** Windows that open on more days than in an earlier release. Each message names its field. */
 export function widenedWindows(policy: RolloutPolicy): readonly string[] {
   const read = calendarOf(policy)
-  if (!read.ok) return []
+  if (read.is === 'Failed') return []
   return read.calendar.windows.flatMap(({ cron }, index) => {
     if (cron.widened === undefined) return []
     const start = JSON.stringify(policy.spec.windows[index]?.start)
@@ -222,9 +224,9 @@ function problemOf(policy: RolloutPolicy): Blocker | undefined {
 
 function gateFaults({ spec: { gates, waves, release } }: RolloutPolicy): readonly Fault[] {
   return gates.flatMap(({ at, check }, index) => [
-    ...(check.kind === 'prometheus'
+    ...(check.is === 'prometheus'
       ? []
-      : selectorFaults(['spec', 'gates', index, check.kind, 'selector'], check.selector)),
+      : selectorFaults(['spec', 'gates', index, check.is, 'selector'], check.selector)),
     ...(at.includes('WaveEnd') && waves.length === 0
       ? [faultAt(['spec', 'gates', index, 'at'], 'WaveEnd can be used only if spec.waves is set')]
       : []),
@@ -240,7 +242,7 @@ function gateFaults({ spec: { gates, waves, release } }: RolloutPolicy): readonl
 }
 
 const isZero = (value: PolicySpec['failure']['maxFailures']): boolean =>
-  (value.kind === 'count' ? value.count : value.percent) === 0
+  (value.is === 'count' ? value.count : value.percent) === 0
 
 /**
  * Cached by value, because each write of a policy's status creates a new object. Cleared when full.

@@ -15,8 +15,8 @@ import { compileLabelSelector, matchesSelector } from '../../kube/objects/select
 
 /** `contenders` are the policies with the same priority, sorted by name. */
 export type Selected =
-  | { readonly ok: true; readonly policy: RolloutPolicy | undefined }
-  | { readonly ok: false; readonly blocker: Blocker; readonly contenders: readonly PolicyView[] }
+  | { readonly is: 'Ok'; readonly policy: RolloutPolicy | undefined }
+  | { readonly is: 'Failed'; readonly blocker: Blocker; readonly contenders: readonly PolicyView[] }
 
 export const DEFAULT_POLICY = 'default'
 
@@ -31,7 +31,7 @@ const indexed = cachedByObject((policies: readonly PolicyView[]) => {
   const named = new Map<string, PolicyView[]>()
   for (const view of policies) {
     if (
-      !view.ok ||
+      view.is === 'Failed' ||
       view.policy.spec.planSelector !== undefined ||
       metadataOf(view).name === DEFAULT_POLICY
     )
@@ -58,7 +58,7 @@ export function selectPolicy(plan: Plan, policies: readonly PolicyView[]): Selec
     const contenders = chosen.toSorted((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1))
     const names = contenders.map(nameOf).join(' and ')
     return {
-      ok: false,
+      is: 'Failed',
       contenders,
       blocker: blocker(
         'PolicyConflict',
@@ -66,8 +66,8 @@ export function selectPolicy(plan: Plan, policies: readonly PolicyView[]): Selec
       ),
     }
   }
-  if (first === undefined || first.ok) return { ok: true, policy: first?.policy }
-  return { ok: false, contenders: [], blocker: unreadable(first.metadata, first.error) }
+  if (first === undefined || first.is === 'Ok') return { is: 'Ok', policy: first?.policy }
+  return { is: 'Failed', contenders: [], blocker: unreadable(first.metadata, first.error) }
 }
 
 /** Undefined if it is missing or cannot be read. */
@@ -76,7 +76,7 @@ export function defaultPolicyIn(
   policies: readonly PolicyView[],
 ): RolloutPolicy | undefined {
   return indexed(policies)
-    .general.flatMap((view) => (view.ok ? view.policy : []))
+    .general.flatMap((view) => (view.is === 'Ok' ? view.policy : []))
     .find(({ metadata }) => metadata.name === DEFAULT_POLICY && metadata.namespace === namespace)
 }
 
@@ -84,7 +84,7 @@ export const canMatch = ({ metadata, spec }: RolloutPolicy): boolean =>
   metadata.name === DEFAULT_POLICY || spec.planNames.length > 0 || spec.planSelector !== undefined
 
 export function metadataOf(view: PolicyView): PolicyMetadata {
-  return view.ok ? view.policy.metadata : view.metadata
+  return view.is === 'Ok' ? view.policy.metadata : view.metadata
 }
 
 export function unreadable({ namespace, name }: PolicyMetadata, error: string): Blocker {
@@ -98,14 +98,14 @@ export const compiledSelector = cachedByObject((selector: NonNullable<Targets['p
 )
 
 function matchOf(view: PolicyView, plan: Plan): 'ByName' | 'BySelector' | 'AsDefault' | 'None' {
-  const targets: Targets | undefined = view.ok ? view.policy.spec : view.selects
+  const targets: Targets | undefined = view.is === 'Ok' ? view.policy.spec : view.selects
   // Its targets cannot be read either, so it may apply to this Plan.
   if (targets === undefined) return 'ByName'
   if (targets.planNames.includes(plan.metadata.name)) return 'ByName'
   if (targets.planSelector !== undefined) {
     const compiled = compiledSelector(targets.planSelector)
     // An invalid selector may be meant for any Plan.
-    if (!compiled.ok || matchesSelector(compiled.selector, plan.metadata.labels))
+    if (compiled.is === 'Failed' || matchesSelector(compiled.selector, plan.metadata.labels))
       return 'BySelector'
   }
   return metadataOf(view).name === DEFAULT_POLICY ? 'AsDefault' : 'None'

@@ -24,7 +24,7 @@ export function probeTargets(
   reconcile: Reconcile,
 ): Omit<ProbeRequest, 'tryMs'> | undefined {
   const answer = reconcile.ask('dnsPods', '', MAX_AGE_MS)
-  if (answer?.ok !== true) return undefined
+  if (answer?.is !== 'Ok') return undefined
   function isPeer(name: string): boolean {
     if (toward !== undefined) return name === toward.name
     return name !== node.name && isReliablePeer(reconcile.nodeNamed(name))

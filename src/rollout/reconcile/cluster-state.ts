@@ -275,13 +275,13 @@ export interface WriteError {
 
 /** An answer that was fetched on request; `at` is monotonic. */
 export type Fresh<T> = { readonly at: number } & (
-  | { readonly ok: true; readonly value: T }
+  | { readonly is: 'Ok'; readonly value: T }
   /**
    * `refused` is set when the server refused the request (4xx) and would refuse it again. Otherwise
    * there was no usable answer.
    */
   | {
-      readonly ok: false
+      readonly is: 'Failed'
       readonly error: string
       readonly refused?: boolean
       /** The error lasts until an operator fixes it. */

@@ -39,102 +39,102 @@ type NodeRef = { readonly node: string; readonly uid: string; readonly resourceV
  */
 export type Action =
   | {
-      readonly do: 'writeStatus'
+      readonly is: 'writeStatus'
       readonly plan: Ref
       readonly resourceVersion: string
       readonly status: WrittenStatus
       readonly confirm: readonly string[]
     }
   | {
-      readonly do: 'writePolicyStatus'
+      readonly is: 'writePolicyStatus'
       readonly policy: Ref
       readonly resourceVersion: string
       readonly status: PolicyStatus
     }
   | {
-      readonly do: 'annotatePlan'
+      readonly is: 'annotatePlan'
       readonly plan: Ref
       readonly resourceVersion: string
       readonly state: PlanState
     }
   | {
-      readonly do: 'writeHistory'
+      readonly is: 'writeHistory'
       readonly plan: Ref
       readonly resourceVersion: string
       /** The value of drover.io/history. */
       readonly text: string
     }
   | (NodeRef & {
-      readonly do: 'patchNode'
+      readonly is: 'patchNode'
       readonly unschedulable?: boolean
       /** The value of the hook-request annotation; null removes it. */
       readonly hook?: string | null
       readonly record: NodeRecord
       readonly labels?: Readonly<Record<string, string>>
     })
-  | (NodeRef & { readonly do: 'labelNode'; readonly labels: Readonly<Record<string, string>> })
+  | (NodeRef & { readonly is: 'labelNode'; readonly labels: Readonly<Record<string, string>> })
   /** `value` is kured's lock as text; null releases it. A refusal is reported on `plan`. */
   | {
-      readonly do: 'lockKured'
+      readonly is: 'lockKured'
       readonly plan: PlanKey
       readonly daemonSet: Settings['kured']
       readonly uid: string
       readonly resourceVersion: string
       readonly value: string | null
     }
-  | { readonly do: 'createPod'; readonly pod: Pod }
-  | { readonly do: 'deletePod'; readonly pod: Ref; readonly graceSeconds?: number }
-  | { readonly do: 'evict'; readonly pod: Ref; readonly graceSeconds?: number }
+  | { readonly is: 'createPod'; readonly pod: Pod }
+  | { readonly is: 'deletePod'; readonly pod: Ref; readonly graceSeconds?: number }
+  | { readonly is: 'evict'; readonly pod: Ref; readonly graceSeconds?: number }
   | {
-      readonly do: 'detachPod'
+      readonly is: 'detachPod'
       readonly workload: WorkloadID
       readonly deployment: Ref
       readonly pod: WorkloadPod
     }
-  | { readonly do: 'reattachPod'; readonly workload: WorkloadID; readonly pod: WorkloadPod }
+  | { readonly is: 'reattachPod'; readonly workload: WorkloadID; readonly pod: WorkloadPod }
   | {
-      readonly do: 'retirePod'
+      readonly is: 'retirePod'
       readonly workload: WorkloadID
       readonly pod: WorkloadPod
       readonly labels: readonly string[]
     }
-  | { readonly do: 'createJob'; readonly job: Job }
+  | { readonly is: 'createJob'; readonly job: Job }
   /**
    * `startJob` raises the parallelism and shields the Job; `shieldJob` only shields it. SUC ignores
    * a shielded Job if it is started again (`SHIELD`).
    */
-  | { readonly do: 'startJob' | 'shieldJob'; readonly job: Ref }
+  | { readonly is: 'startJob' | 'shieldJob'; readonly job: Ref }
   /**
    * `unshield` is set when the node is verified: SUC, if started again, may replace the Job with
    * its own, which finds nothing to do.
    */
-  | { readonly do: 'suspendJob'; readonly job: Ref; readonly unshield?: true }
+  | { readonly is: 'suspendJob'; readonly job: Ref; readonly unshield?: true }
   /**
    * With `resourceVersion`, the Job is deleted only if it has not changed, so that a Job started in
    * the meantime is kept.
    */
-  | { readonly do: 'deleteJob'; readonly job: Ref; readonly resourceVersion?: string }
+  | { readonly is: 'deleteJob'; readonly job: Ref; readonly resourceVersion?: string }
   /** Deletes a Job that may still start pods. It stays until all its pods are gone. */
-  | { readonly do: 'endJob'; readonly job: Ref }
+  | { readonly is: 'endJob'; readonly job: Ref }
   /**
    * Sets the TTL of a finished Job that has been evaluated, and removes the controller's label.
    * Otherwise SUC, if started again, would rely on the Job's result: it would mark a node as done
    * that is not, and uncordon a node that an operator has cordoned since.
    */
-  | { readonly do: 'expireJob'; readonly job: Ref; readonly ttlSeconds: number }
+  | { readonly is: 'expireJob'; readonly job: Ref; readonly ttlSeconds: number }
   /**
    * Runs the node's guards again, with a quorum read if `quorum` is set. A blocker deletes the
    * paused Job and ends the step.
    */
   | {
-      readonly do: 'recheck'
+      readonly is: 'recheck'
       readonly plan: PlanKey
       readonly node: string
       readonly job: Ref
       readonly quorum: boolean
     }
   | {
-      readonly do: 'event'
+      readonly is: 'event'
       readonly on: Ref & { readonly kind: 'Plan' | 'RolloutPolicy' | 'Node' }
       readonly type: 'Normal' | 'Warning'
       readonly reason: string

@@ -39,7 +39,7 @@ export function withoutDeletedPlans(
     const question = deletionQuestion(view.key, view.uid, true)
     questions.push(question)
     const deleted = answers.get(questionKey(question)) as Answer<'planDeleted'> | undefined
-    return !(deleted?.ok === true && deleted.value)
+    return !(deleted?.is === 'Ok' && deleted.value)
   })
 }
 
@@ -50,5 +50,5 @@ export function withoutDeletedPlans(
 const isDrivenByDrover = (view: PlanView): boolean =>
   view.plan !== undefined &&
   view.plan.status.applying.length > 0 &&
-  view.state.ok &&
+  view.state.is === 'Ok' &&
   view.state.value?.adopt?.length === 0

@@ -8,12 +8,12 @@ import type { NodeView, Ref } from './cluster-state.ts'
 import type { Action } from './decision.ts'
 import type { Rollout } from './rollout.ts'
 
-type Event = Extract<Action, { do: 'event' }>
+type Event = Extract<Action, { is: 'event' }>
 
 const eventOn =
   (kind: Event['on']['kind']) =>
   ({ namespace, name, uid }: Ref, type: Event['type'], reason: string, message: string): Event => ({
-    do: 'event',
+    is: 'event',
     on: { kind, namespace, name, uid },
     type,
     reason,

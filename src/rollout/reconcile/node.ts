@@ -80,7 +80,7 @@ export const slotName = ({ hostname, name }: Pick<NodeView, 'hostname' | 'name'>
  * would overwrite it.
  */
 export function recordOf(node: NodeView): NodeRecord {
-  return node.record?.ok === true ? node.record.record : { v: 1, nodeUID: node.uid }
+  return node.record?.is === 'Ok' ? node.record.record : { v: 1, nodeUID: node.uid }
 }
 
 /** The node's failure is evidence against the release, so advice offers the rollback first. */
@@ -121,11 +121,11 @@ export function hasCordonOfSuc(node: NodeView, { key }: Pick<Rollout, 'key'>): b
 export const isLeftBySuc = (rollout: Pick<Rollout, 'key' | 'state'>, node: NodeView): boolean =>
   isListedForAdoption(rollout, node) || hasCordonOfSuc(node, rollout)
 
-export type NodePatch = Extract<Action, { do: 'patchNode' }>
+export type NodePatch = Extract<Action, { is: 'patchNode' }>
 
 /** A PATCH that writes the node's record. */
 export const patchNode = (node: NodeView, record: NodeRecord): NodePatch => ({
-  do: 'patchNode',
+  is: 'patchNode',
   node: node.name,
   uid: node.uid,
   resourceVersion: node.resourceVersion,

@@ -40,7 +40,7 @@ export function isOrphaned(work: Work, reconcile: Reconcile): boolean {
     view?.uid === work.planUID,
   )
   const deleted = reconcile.ask('planDeleted', about, maxAgeMs, details)
-  return deleted?.ok === true && deleted.value
+  return deleted?.is === 'Ok' && deleted.value
 }
 
 /**
@@ -72,7 +72,7 @@ export function orphanWait(node: NodeView, work: Work, reconcile: Reconcile): st
   if (work.provenAt !== undefined)
     return 'waiting for the observation period after the upgrade (soak) to end'
   const read = isForeign(work, reconcile) ? unwatchedJob(node, work, reconcile) : undefined
-  if (read?.ok === false) return `cannot read the pods of the upgrade Job: ${read.error}`
+  if (read?.is === 'Failed') return `cannot read the pods of the upgrade Job: ${read.error}`
   const pod = livePod(read?.value.pods ?? reconcile.podsOf(work.jobUID), reconcile)
   if (pod !== undefined) return `waiting for pod ${pod.namespace}/${pod.name} to finish`
   return node.ready === 'True'

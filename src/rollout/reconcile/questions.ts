@@ -144,14 +144,14 @@ export interface EvictionTries {
 
 export type GateSeen =
   | {
-      readonly kind: 'verdict'
+      readonly is: 'verdict'
       readonly met: boolean
       /** The value that was found, and the expected one. */
       readonly message: string
     }
   /** Unfinished pods that should be absent. */
   | {
-      readonly kind: 'pods'
+      readonly is: 'pods'
       readonly pods: readonly {
         readonly namespace: string
         readonly name: string

@@ -167,7 +167,7 @@ export function createReconcile(seen: ClusterState): Reconcile {
     blockedClaims: new Set(),
     servers: cluster.nodes.filter(isServer),
     etcdMembers: cluster.nodes.filter((node) => runsRole(node, 'etcd')),
-    recorded: cluster.nodes.filter(({ record }) => record?.ok === true),
+    recorded: cluster.nodes.filter(({ record }) => record?.is === 'Ok'),
     nodesInSlots: (plan) =>
       [...reconcile.slots(plan)].flatMap((hostname) => reconcile.nodeAt(hostname) ?? []),
     planNamed,

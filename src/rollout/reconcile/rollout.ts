@@ -36,7 +36,7 @@ export function isComplete({ plan }: PlanView): boolean {
 export const keyOfPlan = ({ metadata }: Plan): PlanKey => `${metadata.namespace}/${metadata.name}`
 
 const failureOn = ({ record }: NodeView, plan: PlanKey): FailureRecord | undefined =>
-  record?.ok === true ? record.record.past?.[plan] : undefined
+  record?.is === 'Ok' ? record.record.past?.[plan] : undefined
 
 /** The node runs the release, or the Plan's failed upgrade to it may have left it on the machine. */
 export const mayHaveRelease = (node: NodeView, plan: PlanKey, { text }: Version): boolean =>

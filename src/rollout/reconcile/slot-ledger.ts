@@ -78,7 +78,7 @@ export function createSlotLedger(cluster: ClusterState): SlotLedger {
       add(view.key, hostname)
   }
   for (const node of cluster.nodes) {
-    if (node.record?.ok !== true) continue
+    if (node.record?.is !== 'Ok') continue
     const { work, past } = node.record.record
     for (const plan of Object.keys(past ?? {}))
       if (work?.plan !== plan) failures.add(`${plan} ${slotName(node)}`)

@@ -7,12 +7,12 @@ export type WorkloadID = string
 
 export type WorkloadView =
   | PresentWorkload
-  | { readonly state: 'Gone' }
+  | { readonly is: 'Gone' }
   /** The controller may not read it. */
-  | { readonly state: 'Forbidden'; readonly why: string }
+  | { readonly is: 'Forbidden'; readonly why: string }
 
 export interface PresentWorkload {
-  readonly state: 'Present'
+  readonly is: 'Present'
   readonly ref: Ref
   readonly desired: number
   /** RKE2 or K3s has installed it. */

@@ -48,7 +48,7 @@ export function adopt(rollout: Rollout, node: NodeView, reconcile: Reconcile): S
   const replacing = job && replaceWaitingJob(rollout, node, job, reconcile)
   if (replacing !== undefined) return pending(replacing)
   if (job !== undefined && isIdle(job) && !job.deleting)
-    reconcile.step(`job ${job.uid}`, [{ do: 'deleteJob', job: jobRef(job) }])
+    reconcile.step(`job ${job.uid}`, [{ is: 'deleteJob', job: jobRef(job) }])
 
   const left: LeftBySuc = { rollout, node, job }
   return (
@@ -90,7 +90,7 @@ function adoptUpgrade(left: LeftBySuc, reconcile: Reconcile): SlotResult | undef
   reconcile.step(node.name, [
     // After Drover's writes to the Plan, SUC, if started again, would consider the Job outdated
     // and replace it.
-    ...(job === undefined || hasEnded(job) ? [] : [{ do: 'shieldJob', job: jobRef(job) } as const]),
+    ...(job === undefined || hasEnded(job) ? [] : [{ is: 'shieldJob', job: jobRef(job) } as const]),
     patchNode(node, { ...record, work }),
     nodeEvent(node, rollout.key, 'Normal', 'Adopted', message),
   ])
@@ -171,7 +171,7 @@ function replaceWaitingJob(
     reconcile.slots(`${rollout.ref.namespace}/${awaited}`).size > 0 ||
     outdatedServer(rollout.version, reconcile) !== undefined
   if (!mustWait || !isPreparing(job, reconcile.podsOf(job.uid))) return undefined
-  reconcile.step(`job ${job.uid}`, [{ do: 'endJob', job: jobRef(job) }])
+  reconcile.step(`job ${job.uid}`, [{ is: 'endJob', job: jobRef(job) }])
   return ending
 }
 

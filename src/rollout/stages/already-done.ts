@@ -42,7 +42,7 @@ function labelAsDone({ key, plan, version, hash }: Rollout, node: NodeView): Act
   if (record.past?.[key] !== undefined)
     return { ...patchNode(node, withoutPast(record, key)), labels }
   const { name, uid, resourceVersion } = node
-  return { do: 'labelNode', node: name, uid, resourceVersion, labels }
+  return { is: 'labelNode', node: name, uid, resourceVersion, labels }
 }
 
 /**
@@ -55,7 +55,7 @@ function isAlreadyDone(rollout: Rollout, node: NodeView, reconcile: Reconcile): 
   const atTarget = rollout.kubernetesUpgrade && runsExactly(node.kubeletVersion, rollout.version)
   if (!atTarget && !joinedAhead(rollout, node, reconcile)) return false
   if (node.labels[rollout.label] !== undefined) return false
-  if (node.ready !== 'True' || node.deleting || node.record?.ok === false) return false
+  if (node.ready !== 'True' || node.deleting || node.record?.is === 'Failed') return false
   const { work, past } = recordOf(node)
   // Another Plan is upgrading it, and its control plane may go down before the Node shows that.
   if (work?.startedAt !== undefined) return false

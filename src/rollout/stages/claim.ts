@@ -66,7 +66,7 @@ function soakSeconds({ rules, plan }: Pick<Rollout, 'rules' | 'plan'>): number {
     plan.spec.postCompleteDelay === undefined
       ? undefined
       : parseDuration(plan.spec.postCompleteDelay)
-  return delay?.ok === true ? Number(delay.ns) / 1e9 : 0
+  return delay?.is === 'Ok' ? Number(delay.ns) / 1e9 : 0
 }
 
 export const hasPreflightJob = (rollout: Rollout): boolean =>

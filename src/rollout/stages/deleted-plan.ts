@@ -41,7 +41,7 @@ export const handleDeletedPlan: Stage<StartedUpgrade> = (started, reconcile) => 
     return undefined
   const read = unwatchedJob(node, work, reconcile)
   if (read === undefined) return waiting("looking up the node's upgrade Job")
-  if (!read.ok) return waiting(`cannot read the node's upgrade Job: ${read.error}`)
+  if (read.is === 'Failed') return waiting(`cannot read the node's upgrade Job: ${read.error}`)
   // The watch lags, and will show the Job.
   if (read.value.state === 'Exists') return undefined
   const pod = livePod(read.value.pods, reconcile)
@@ -157,7 +157,7 @@ export function completeForeignJob(
     work.provenAt === undefined && isForeign(work, reconcile)
       ? unwatchedJob(node, work, reconcile)
       : undefined
-  const pods = read?.ok === true ? read.value.pods : []
+  const pods = read?.is === 'Ok' ? read.value.pods : []
   const pod = pods.find(({ phase, deleting }) => phase === 'Succeeded' && !deleting)
   if (pod === undefined || livePod(pods, reconcile) !== undefined) return undefined
   return {

@@ -173,7 +173,7 @@ export function fail(
     reconcile.rules(work.plan).failure.uncordonOnFailure
   ]
   const actions: Action[] = []
-  if (job !== undefined && isActive(job)) actions.push({ do: 'suspendJob', job: jobRef(job) })
+  if (job !== undefined && isActive(job)) actions.push({ is: 'suspendJob', job: jobRef(job) })
   actions.push(
     uncordonIf(uncordons, node, { ...record, past: { ...record.past, [work.plan]: outcome } }),
   )

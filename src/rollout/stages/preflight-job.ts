@@ -63,7 +63,7 @@ export function runPreflightJob(
   if (owner !== safeName(node.name)) return waiting(sharedJobName(node.name, owner ?? ''))
   if (isOfAttempt(job, visit) && !job.deleting)
     return progressOf(visit, kind, { job, pods }, reconcile)
-  if (!job.deleting) reconcile.step(node.name, [{ do: 'deleteJob', job: jobRef(job) }])
+  if (!job.deleting) reconcile.step(node.name, [{ is: 'deleteJob', job: jobRef(job) }])
   return waiting(
     blocker(
       'WaitingForPods',
@@ -102,7 +102,7 @@ function createJob(
       `waiting for pod ${left.name} of an earlier ${kind} Job to finish`,
     )
   const job = build()
-  if (job !== undefined) reconcile.step(node.name, [{ do: 'createJob', job }])
+  if (job !== undefined) reconcile.step(node.name, [{ is: 'createJob', job }])
   return blocker('Preparing', `creating the ${kind} Job`)
 }
 
@@ -147,7 +147,7 @@ function progressOf(
     return failed(`${subject}: ${refusalText(refusal)}`, refusal.message, refusal.log)
   if (result?.failed !== undefined) {
     const found = causeOfFailedJob(result.failed, { node: visit.node, pods }, reconcile)
-    if (found.state === 'Reading') return waiting(blocker('Preparing', found.message))
+    if (found.is === 'Reading') return waiting(blocker('Preparing', found.message))
     return failed(`${subject}: ${result.failed.reason}: ${result.failed.message}`, found.cause)
   }
   const report = inPhase('Preflight', runningBlocker(visit, kind, run, reconcile))

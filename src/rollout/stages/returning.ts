@@ -38,12 +38,12 @@ export const requireWorkloadsReturned: Stage<StartedUpgrade> = (started, reconci
  */
 function rescheduleCrowdedPods(id: WorkloadID, uncordonedAt: number, reconcile: Reconcile): void {
   const tally = tallyOf(id, reconcile)
-  if (tally?.usesHostNetwork !== true || tally.replacements.are !== 'Failing') return
+  if (tally?.usesHostNetwork !== true || tally.replacements.is !== 'Failing') return
   for (const pod of tally.replacements.pods) {
     const isCrowded = tally.serving.some(({ node }) => node === pod.node)
     const wasTried = reconcile.cluster.observed.evictions.has(pod.uid)
     if (isCrowded && pod.createdAt < uncordonedAt && !wasTried)
-      reconcile.step(stepAboutPod(pod), [{ do: 'evict', pod }])
+      reconcile.step(stepAboutPod(pod), [{ is: 'evict', pod }])
   }
 }
 
@@ -74,10 +74,10 @@ function hasReturned(id: WorkloadID, started: StartedUpgrade, reconcile: Reconci
   // Once is enough, because other drains may keep taking its pods.
   if (timers.peek('workloadReturned', `${key} ${id}`) === undefined) {
     const answer = reconcile.ask('workload', id, workloadPollMs(now.mono - since), {})
-    if (answer?.ok !== true || answer.at < since) return false
+    if (answer?.is !== 'Ok' || answer.at < since) return false
     const tally = tallyOf(id, reconcile)
     const isWhole = tally === undefined || isServedByOldPod(tally, started, reconcile)
-    const replacements = isWhole ? 'NotNeeded' : tally.replacements.are
+    const replacements = isWhole ? 'NotNeeded' : tally.replacements.is
     const waitsForOtherCordon =
       replacements === 'Unplaced' &&
       answer.at > since + SCHEDULING_MS &&

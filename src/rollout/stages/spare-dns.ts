@@ -43,7 +43,7 @@ export const requireSpareDNS: Stage<ClaimedNode> = (visit, reconcile) => {
     ),
   )
   const answer = reconcile.ask('workload', CORE_DNS, workloadPollMs(0), {})
-  if (answer?.ok !== true || answer.at < since) return waiting
+  if (answer?.is !== 'Ok' || answer.at < since) return waiting
   const tally = tallyOf(CORE_DNS, reconcile)
   if (tally?.isAddOn !== true || tally.desired !== 1 || tally.surgeObstacle !== undefined)
     return undefined
@@ -72,7 +72,7 @@ function detachingOf(
 ): 'Allowed' | 'Refused' | 'Unknown' {
   const view = reconcile.ask('drain', node, POD_POLL_MS)
   const budgets = reconcile.ask('budgets', 'all', POD_POLL_MS)
-  if (view?.ok !== true || budgets?.ok !== true) return 'Unknown'
+  if (view?.is !== 'Ok' || budgets?.is !== 'Ok') return 'Unknown'
   const pod = view.value.pods.find((candidate) => uidOfPod(candidate) === uid)
   if (pod === undefined) return 'Unknown'
   return obstacleToReplacing(pod, undefined, budgets.value) === undefined ? 'Allowed' : 'Refused'

@@ -30,5 +30,5 @@ function payloadTimeoutMs({ rollout }: StartedUpgrade): number {
   const flag = words.lastIndexOf('--timeout')
   const variable = envs.findLast(({ name }) => name === 'DROVER_PAYLOAD_TIMEOUT')
   const duration = parseDuration((flag === -1 ? variable?.value : words[flag + 1]) ?? '')
-  return duration.ok ? Number(duration.ns / 1_000_000n) : DEFAULT_TIMEOUT_MS
+  return duration.is === 'Ok' ? Number(duration.ns / 1_000_000n) : DEFAULT_TIMEOUT_MS
 }

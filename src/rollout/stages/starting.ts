@@ -53,15 +53,15 @@ export const startUpgrade: Stage<ClaimedNode> = (visit, reconcile) => {
   // The deadline of a paused Job runs too, so a Job that has waited is recreated.
   if (blockers.length > 0 || pausedMs(job, reconcile) > PAUSED_MAX_MS) {
     reconcile.step(node.name, [
-      { do: 'deleteJob', job: jobRef(job), resourceVersion: job.resourceVersion },
+      { is: 'deleteJob', job: jobRef(job), resourceVersion: job.resourceVersion },
     ])
     return inPhase('Preflight', ...blockers)
   }
 
   reconcile.step(node.name, [
-    { do: 'recheck', plan: rollout.key, node: node.name, job: jobRef(job), quorum: isServer(node) },
+    { is: 'recheck', plan: rollout.key, node: node.name, job: jobRef(job), quorum: isServer(node) },
     patchWork(node, startedWork(visit, job, reconcile)),
-    { do: 'startJob', job: jobRef(job) },
+    { is: 'startJob', job: jobRef(job) },
     ...quorumWarnings(visit, reconcile),
     nodeEvent(node, rollout.key, 'Normal', 'UpgradeStarted', startText(visit, job)),
   ])
@@ -115,7 +115,7 @@ function removeEarlierJob(
       `Job ${name} has already started; ` +
         `waiting for the controller's cached copy of node ${visit.node.name} to catch up`,
     )
-  reconcile.step(visit.node.name, [{ do: 'deleteJob', job: jobRef(job) }])
+  reconcile.step(visit.node.name, [{ is: 'deleteJob', job: jobRef(job) }])
   return removing
 }
 
@@ -202,7 +202,7 @@ function createUpgradeJob(
       ? supervisorOf(rollout, node, reconcile, work.supervision.compared)
       : undefined
   const job = applyJob({ ...jobInputOf(rollout, node, reconcile, work), attempt: work, supervisor })
-  reconcile.step(node.name, [{ do: 'createJob', job }])
+  reconcile.step(node.name, [{ is: 'createJob', job }])
   return inPhase('Preflight', ...refused)
 }
 
@@ -259,7 +259,7 @@ export const revertInterruptedStart: Stage<StartedUpgrade> = (
   const blockers = isWanted ? startBlockers(rollout, node, reconcile) : []
   if (isWanted && blockers.length === 0) return undefined
   reconcile.step(node.name, [
-    { do: 'deleteJob', job: jobRef(job), resourceVersion: job.resourceVersion },
+    { is: 'deleteJob', job: jobRef(job), resourceVersion: job.resourceVersion },
     patchWork(node, withoutStart(work)),
   ])
   return inPhase('Preflight', ...blockers)

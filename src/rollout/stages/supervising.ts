@@ -133,7 +133,7 @@ function handleCheck(
     payloadImage !== undefined && !isSameCode(payloadImage, bundle, supervisor)
   const hasEnded = progress.is !== 'waiting' && progress.is !== 'running'
   if (hasEnded && progress.pods.some(isOutdated)) {
-    reconcile.step(visit.node.name, [{ do: 'deleteJob', job: jobRef(progress.job) }])
+    reconcile.step(visit.node.name, [{ is: 'deleteJob', job: jobRef(progress.job) }])
     return inPhase(
       'Preflight',
       blocker('Preparing', "repeating the checks with Drover's new image"),

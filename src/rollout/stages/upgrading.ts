@@ -45,7 +45,7 @@ export const requireUpgraded: Stage<StartedUpgrade> = (started, reconcile) => {
 /** The leader that recorded the start exited before starting the Job. */
 const startIfPaused: Stage<StartedUpgrade> = ({ node, job }, reconcile) => {
   if (job?.parallelism !== 0 || !isActive(job)) return undefined
-  reconcile.step(node.name, [{ do: 'startJob', job: jobRef(job) }])
+  reconcile.step(node.name, [{ is: 'startJob', job: jobRef(job) }])
   return inPhase('Upgrading', blocker('Upgrading', 'starting the upgrade Job'))
 }
 
@@ -82,7 +82,7 @@ const suspendIfNodeWentSilent: Stage<StartedUpgrade> = ({ node, work, job, pods 
   // A Job that runs again at the same version installs no new release, and only its success can
   // verify the node.
   if (!work.kubernetes || compareToTarget(work.from, work.target) === 0) return undefined
-  reconcile.step(node.name, [{ do: 'suspendJob', job: jobRef(job) }])
+  reconcile.step(node.name, [{ is: 'suspendJob', job: jobRef(job) }])
   const message =
     'the node stopped reporting its status after the upgrade pod ran; suspending the upgrade Job'
   return inPhase('Verifying', blocker('Verifying', message))
@@ -182,7 +182,7 @@ function awaitJobInWatch(
     return undefined
   // A Job is created before the record names it, so a later read settles the question.
   const read = unwatchedJob(node, work, reconcile)
-  if (read?.ok === true && read.value.state === 'Gone' && read.value.pods.length === 0)
+  if (read?.is === 'Ok' && read.value.state === 'Gone' && read.value.pods.length === 0)
     return undefined
   reconcile.wakeAt(since + STALE_MS)
   return inPhase(

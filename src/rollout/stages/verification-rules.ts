@@ -383,7 +383,7 @@ function failWithCause(
   if (refusal !== undefined || failure.reason !== 'JobFailed' || job?.failed === undefined)
     return failWithLog(started, { ...failure, cause: refusal?.message }, reconcile)
   const found = causeOfFailedJob(job.failed, started, reconcile)
-  if (found.state === 'Reading') return inPhase('Verifying', blocker('Verifying', found.message))
+  if (found.is === 'Reading') return inPhase('Verifying', blocker('Verifying', found.message))
   return failWithLog(started, { ...failure, cause: found.cause }, reconcile)
 }
 
@@ -403,7 +403,7 @@ function failWithLog(started: StartedUpgrade, failure: Failure, reconcile: Recon
   })
   if (log === undefined)
     return inPhase('Verifying', blocker('Verifying', `reading the log of pod ${last.name}`))
-  if (log.ok) return fail(started, { ...failure, log: log.value }, reconcile)
+  if (log.is === 'Ok') return fail(started, { ...failure, log: log.value }, reconcile)
   const unread = log.refused === true ? `; cannot read the pod's log: ${log.error}` : ''
   return fail(started, { ...failure, message: `${failure.message}${unread}` }, reconcile)
 }

@@ -165,8 +165,8 @@ function stopNeedlessJob(
 ): NodeReport {
   reconcile.step(node.name, [
     changedVersion(work)
-      ? { do: 'endJob', job: jobRef(job) }
-      : { do: 'suspendJob', job: jobRef(job), unshield: true },
+      ? { is: 'endJob', job: jobRef(job) }
+      : { is: 'suspendJob', job: jobRef(job), unshield: true },
   ])
   return waiting('the node is upgraded; stopping the upgrade Job')
 }
@@ -295,6 +295,6 @@ function stopOverdueJob(started: StartedUpgrade, reconcile: Reconcile): NodeRepo
   if (!Number.isFinite(deadline)) return undefined
   if (reconcile.now.wall < deadline) reconcile.wakeAtWall(deadline)
   if (reconcile.now.wall < deadline || job === undefined || !isActive(job)) return undefined
-  reconcile.step(node.name, [{ do: 'suspendJob', job: jobRef(job), unshield: true }])
+  reconcile.step(node.name, [{ is: 'suspendJob', job: jobRef(job), unshield: true }])
   return waiting('the upgrade Job has exceeded its deadline and is being stopped')
 }

@@ -6,7 +6,7 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import { webhookOf } from './webhooks.ts'
 
 export function failingWebhooks(view: PolicyView, { cluster, now }: Reconcile): PolicyCondition[] {
-  if (!view.ok) return []
+  if (view.is === 'Failed') return []
   const { metadata, spec } = view.policy
   const isUnchanged = view.status.observedGeneration === metadata.generation
   return spec.notify.map(webhookOf).flatMap((webhook, index) => {
@@ -15,7 +15,7 @@ export function failingWebhooks(view: PolicyView, { cluster, now }: Reconcile): 
     const attempt = cluster.observed.lastPosts?.get(webhookKey(metadata.uid, webhook))
     // A new leader keeps what the last one saw, unless this may be another webhook by now.
     if (attempt === undefined) return isUnchanged ? before : []
-    if (attempt.kind === 'sent') return []
+    if (attempt.is === 'sent') return []
     return {
       type,
       status: 'True',

@@ -197,13 +197,13 @@ function shownComponents(rollout: Rollout, reconcile: Reconcile): readonly Compo
 
 /** The status of the node in progress already says that it is restarting. */
 const isRoutine = (component: Component): boolean =>
-  component.state === 'Settling' &&
+  component.is === 'Settling' &&
   component.reason === 'NodeInProgress' &&
   (!isAddOn(component.id) || component.id === NEW_CHARTS)
 
 const statusOf = (component: Component): ComponentHealth => ({
   name: component.id,
-  state: component.state,
+  state: component.is,
   ...('reason' in component ? { reason: component.reason } : {}),
   message: component.message,
   ...('deadline' in component ? { deadline: formatTime(component.deadline) } : {}),

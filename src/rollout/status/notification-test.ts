@@ -15,7 +15,11 @@ import { clusterInMessage, webhookOf } from './webhooks.ts'
 /** Adds a requested test to the decision. Returns the latest result, for the status. */
 export function testWebhooks(view: PolicyView, reconcile: Reconcile): NotificationTest | undefined {
   const recorded = view.status.notificationTest
-  if (!view.ok || view.testRequest === undefined || view.testRequest === recorded?.request)
+  if (
+    view.is === 'Failed' ||
+    view.testRequest === undefined ||
+    view.testRequest === recorded?.request
+  )
     return recorded
   const notification = testNotification(view.policy, view.testRequest, reconcile)
   reconcile.notify(notification)

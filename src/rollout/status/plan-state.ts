@@ -86,7 +86,7 @@ export function persistPlanState(
   }
   const state = fitPlanState(wanted, rollout.plan.metadata.annotations)
   reconcile.step(about, [
-    { do: 'annotatePlan', plan: rollout.ref, resourceVersion: rollout.resourceVersion, state },
+    { is: 'annotatePlan', plan: rollout.ref, resourceVersion: rollout.resourceVersion, state },
   ])
   // Both write the Plan, so one waits for the other. When the API server refuses this write, the
   // status has to say so.

@@ -30,7 +30,7 @@ export function reportPolicies(reconcile: Reconcile): void {
   for (const view of policies) {
     const { namespace, name, uid, resourceVersion } = metadataOf(view)
     if (namespace !== settings.namespace) continue
-    if (view.ok) warnOnce(view.policy, rollouts, reconcile)
+    if (view.is === 'Ok') warnOnce(view.policy, rollouts, reconcile)
     const notificationTest = testWebhooks(view, reconcile)
     const usability = policyStatus(view, rollouts, reconcile.now)
     const status: PolicyStatus = {
@@ -40,7 +40,7 @@ export function reportPolicies(reconcile: Reconcile): void {
     }
     if (JSON.stringify(status) === JSON.stringify(view.status)) continue
     reconcile.step(`policy ${namespace}/${name}`, [
-      { do: 'writePolicyStatus', policy: { namespace, name, uid }, resourceVersion, status },
+      { is: 'writePolicyStatus', policy: { namespace, name, uid }, resourceVersion, status },
     ])
   }
 }
@@ -85,7 +85,7 @@ function policyStatus(view: PolicyView, rollouts: readonly Rollout[], now: Momen
   const contested = rollouts
     .filter(({ rules }) => rules.contenders.includes(name))
     .map(({ plan }) => plan.metadata.name)
-  const faults = view.ok ? faultsOf(view.policy) : [view.error]
+  const faults = view.is === 'Ok' ? faultsOf(view.policy) : [view.error]
   const [reason, message] =
     faults.length > 0
       ? ['PolicyUnreadable', faults.join(', ')]

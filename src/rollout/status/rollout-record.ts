@@ -32,7 +32,7 @@ export function writeHistory(progress: Progress, reconcile: Reconcile): void {
   if (reconcile.hasStep(`plan ${key}`) || reconcile.hasStep(`memory ${key}`)) return
   const text = changedHistory(progress, crds, reconcile)
   if (text !== undefined)
-    reconcile.step(`history ${key}`, [{ do: 'writeHistory', plan, resourceVersion, text }])
+    reconcile.step(`history ${key}`, [{ is: 'writeHistory', plan, resourceVersion, text }])
 }
 
 /** The new value of the annotation; undefined when it does not change. */
@@ -43,7 +43,7 @@ function changedHistory(
 ): string | undefined {
   const { plan, hash } = progress.rollout
   const stored = storedHistoryOf(plan)
-  if (!stored.ok || hash === '') return undefined
+  if (stored.is === 'Failed' || hash === '') return undefined
   const before = stored.history.rollouts
   const rollouts = updatedRecords(
     withLastReopened(before, progress.rollout, reconcile),

@@ -17,10 +17,10 @@ import { correctedStamp, isReached, stampNow } from '../reconcile/stamps.ts'
 import type { Progress } from './progress.ts'
 import { MAX_QUALIFIED, rejectionOf, withRevocations } from './qualified.ts'
 
-type RunningSoak = Extract<Soak, { state: 'Soaking' | 'Overdue' }>
+type RunningSoak = Extract<Soak, { is: 'Soaking' | 'Overdue' }>
 
 const isRunning = (soak: Soak): soak is RunningSoak =>
-  soak.state === 'Soaking' || soak.state === 'Overdue'
+  soak.is === 'Soaking' || soak.is === 'Overdue'
 
 /** How often a leader records that it is watching. Twice as long without a record is a gap. */
 const recordingMs = (soakMs: number): number => Math.min(Math.max(soakMs / 8, 60_000), 900_000)
@@ -48,7 +48,7 @@ export function advanceSoak(
     watch.state === 'Unknown' && !!watch.refused && unattributed(health).length === 0
   const isHealthy = (watch.state === 'Healthy' || isBlindOnly) && rollout.selected.size > 0
   const isObserved = !isPending(health.addOns)
-  const isSettled = isObserved && health.components.every((other) => other.state !== 'Settling')
+  const isSettled = isObserved && health.components.every((other) => other.is !== 'Settling')
   const isSound = isHealthy && isSettled
   if (soakMs === undefined)
     return { qualified: withRevocations(state.qualified, rollout, watch, isSound, reconcile) }
@@ -64,7 +64,7 @@ export function advanceSoak(
     },
   )
   let { qualified } = state
-  if (soak.state === 'Qualified' && isRunning(before)) {
+  if (soak.is === 'Qualified' && isRunning(before)) {
     const { healthySince, qualifiedAt } = soak
     const earlier = (qualified ?? []).filter((entry) => entry.version !== version)
     const entry = { version, from: watch.from, healthySince, qualifiedAt }
@@ -83,10 +83,10 @@ function currentSoak(progress: Progress): Soak {
   const soak = soakOf(state, version)
   const last = state.qualified?.at(-1)
   if (hasQualified(soak) && last?.version === version && last.revoked === 'RolledBack')
-    return { state: 'WaitingForNodes' }
-  if (soak.state !== 'WaitingForNodes' || !isFinished(progress)) return soak
+    return { is: 'WaitingForNodes' }
+  if (soak.is !== 'WaitingForNodes' || !isFinished(progress)) return soak
   return last?.version === version && last.revoked === undefined
-    ? { state: 'Qualified', healthySince: last.healthySince, qualifiedAt: last.qualifiedAt }
+    ? { is: 'Qualified', healthySince: last.healthySince, qualifiedAt: last.qualifiedAt }
     : soak
 }
 

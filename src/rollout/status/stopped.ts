@@ -107,7 +107,7 @@ function writeConditions(
     ...(isObserved ? {} : { observedGeneration: old.generation }),
   }
   reconcile.step(`plan ${key}`, [
-    { do: 'writeStatus', plan: { namespace, name, uid }, resourceVersion, status, confirm: [] },
+    { is: 'writeStatus', plan: { namespace, name, uid }, resourceVersion, status, confirm: [] },
   ])
   return true
 }

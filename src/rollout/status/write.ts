@@ -38,7 +38,7 @@ export function writeStatus(progress: Progress, admission: Admission, reconcile:
   if (now.mono < due) return reconcile.wakeAt(due)
   const actions: Action[] = [
     {
-      do: 'writeStatus',
+      is: 'writeStatus',
       plan: ref,
       resourceVersion: rollout.resourceVersion,
       status: {

@@ -36,7 +36,7 @@ function componentDamage(all: readonly Plan[]): Damage | undefined {
 const crashingWorkloadsOf = cachedByObject(({ metadata, status }: Plan): string[] => {
   if (status.workloads !== 'Protect') return []
   const state = parsePlanState(metadata.annotations[ANNOTATION_PLAN_STATE])
-  const shortfalls = state.ok ? state.value?.shortfalls : undefined
+  const shortfalls = state.is === 'Ok' ? state.value?.shortfalls : undefined
   return Object.entries(shortfalls ?? {})
     .filter(([, { crashesOn }]) => crashesOn === status.latestVersion)
     .map(([id]) => id)

@@ -34,7 +34,7 @@ export function detachPods(
   }
   for (const { tally, pod } of wanted)
     reconcile.step(stepAboutPod(pod), [
-      { do: 'detachPod', workload: tally.id, deployment: tally.ref, pod },
+      { is: 'detachPod', workload: tally.id, deployment: tally.ref, pod },
     ])
 }
 
@@ -53,7 +53,7 @@ export function retirePod(
 ): void {
   if (pod.condition.is === 'Retired') return
   reconcile.step(stepAboutPod(pod), [
-    { do: 'retirePod', workload: id, pod, labels: selectedLabels },
+    { is: 'retirePod', workload: id, pod, labels: selectedLabels },
   ])
 }
 

@@ -51,13 +51,13 @@ function failsOnUpgradedNode(
   rollout: Rollout,
   reconcile: Reconcile,
 ): boolean {
-  if (replacements.are === 'NotNeeded' || replacements.are === 'Unplaced') return false
+  if (replacements.is === 'NotNeeded' || replacements.is === 'Unplaced') return false
   if (isOnProbation(id, reconcile)) return true
   // One that runs beside the old pod may only be waiting for that pod's lock.
   const mayAwaitOldPod =
     pods.some(({ isDetached }) => isDetached) &&
     replacements.pods.every(({ condition }) => condition.is === 'Starting')
-  const hasFailed = replacements.are === 'Failing' || (isOverdue && !mayAwaitOldPod)
+  const hasFailed = replacements.is === 'Failing' || (isOverdue && !mayAwaitOldPod)
   return (
     hasFailed &&
     replacements.pods.some(({ node }) => isUpgradedByRequest(rollout, reconcile.nodeNamed(node)))

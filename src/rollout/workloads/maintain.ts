@@ -11,7 +11,7 @@ const POLL_MS = 20_000
 export function maintainWorkloads(reconcile: Reconcile): void {
   for (const id of allMoves(reconcile).keys()) {
     const tally = tallyOf(id, reconcile)
-    const isShort = tally !== undefined && tally.replacements.are !== 'NotNeeded'
+    const isShort = tally !== undefined && tally.replacements.is !== 'NotNeeded'
     const isMoving = grantsOf(id, reconcile).size > 0 || isShort
     reconcile.ask('workload', id, isMoving ? POLL_MS : Number.POSITIVE_INFINITY, {})
   }

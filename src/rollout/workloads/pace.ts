@@ -85,13 +85,13 @@ export function paceOf(
   const size = Math.max(tally.expected, Math.min(tally.desired, available + leaving))
   const room = available - Math.max(1, size - allowanceOf(size, situation))
   const { replacements } = tally
-  if (room > 0 && replacements.are !== 'Failing') return { next: 'Evict', pods: own.slice(0, room) }
+  if (room > 0 && replacements.is !== 'Failing') return { next: 'Evict', pods: own.slice(0, room) }
 
-  if (replacements.are === 'NotNeeded')
+  if (replacements.is === 'NotNeeded')
     return leaving > 0 ? { next: 'AwaitTurn' } : paceOfLastPod(situation, reconcile)
   if (lacksPodOfFailedNode(tally.id, reconcile)) return { next: 'AwaitReplacement' }
-  if (replacements.are === 'Unplaced' && replacements.cause === 'Uncreated') return { next: 'Stay' }
-  if (replacements.are === 'Unplaced')
+  if (replacements.is === 'Unplaced' && replacements.cause === 'Uncreated') return { next: 'Stay' }
+  if (replacements.is === 'Unplaced')
     return ahead.some((move) => mayBringPodsBack(move, reconcile))
       ? { next: 'AwaitTurn' }
       : { next: 'Interrupt', pods: own, why: replacements.why }
@@ -103,7 +103,7 @@ export function paceOf(
 
 /** The pod did not work before the drain either, and is not merely starting. */
 function staysBroken(pod: WorkloadPod, { id, replacements }: Tally, reconcile: Reconcile): boolean {
-  if (replacements.are !== 'NotNeeded' || pod.condition.is === 'Terminating') return false
+  if (replacements.is !== 'NotNeeded' || pod.condition.is === 'Terminating') return false
   if (pod.condition.is === 'Failing' || pod.condition.is === 'Unschedulable') return true
   return stampNow(reconcile) - pod.createdAt > startLimitMs(id, reconcile)
 }

@@ -64,7 +64,7 @@ function detachedAfter(
 ): readonly WorkloadPod[] | undefined {
   const ended = reconcile.timers.peek('detachEnded', id) ?? reconcile.now
   const answer = reconcile.answer('workload', id)
-  if (answer?.ok !== true || answer.at < ended.mono + ms) return undefined
+  if (answer?.is !== 'Ok' || answer.at < ended.mono + ms) return undefined
   const { pods = [], unlisted } = tallyOf(id, reconcile) ?? {}
   if (unlisted !== undefined) return undefined
   return pods.filter((pod) => pod.isDetached && pod.condition.is !== 'Terminating')
@@ -75,11 +75,11 @@ function returnPod(pod: WorkloadPod, tally: Tally, reconcile: Reconcile): void {
     retirePod(tally, pod, reconcile)
     const isSent = reconcile.cluster.observed.evictions.get(pod.uid)?.sent === true
     if (isOutOfTraffic(pod, reconcile) && !isSent)
-      reconcile.step(stepAboutPod(pod), [{ do: 'deletePod', pod }])
+      reconcile.step(stepAboutPod(pod), [{ is: 'deletePod', pod }])
     return
   }
   if (!isLastResort(pod, tally.pods) || takesOnlyPlace(pod, tally, reconcile))
-    reconcile.step(stepAboutPod(pod), [{ do: 'reattachPod', workload: tally.id, pod }])
+    reconcile.step(stepAboutPod(pod), [{ is: 'reattachPod', workload: tally.id, pod }])
 }
 
 /**

@@ -61,14 +61,14 @@ function currentShortfalls(stored: Shortfalls, rollout: Rollout, reconcile: Reco
 }
 
 function hasRecovered(id: WorkloadID, reconcile: Reconcile): boolean {
-  if (reconcile.ask('workload', id, POLL_MS, {})?.ok !== true) return false
+  if (reconcile.ask('workload', id, POLL_MS, {})?.is !== 'Ok') return false
   const tally = tallyOf(id, reconcile)
-  return tally === undefined || tally.replacements.are === 'NotNeeded'
+  return tally === undefined || tally.replacements.is === 'NotNeeded'
 }
 
 function isLate(id: WorkloadID, reconcile: Reconcile): boolean {
   const tally = tallyOf(id, reconcile)
-  if (tally === undefined || tally.replacements.are === 'NotNeeded') return false
-  if (tally.replacements.are !== 'Starting') return true
+  if (tally === undefined || tally.replacements.is === 'NotNeeded') return false
+  if (tally.replacements.is !== 'Starting') return true
   return tally.at - reconcile.timers.keepAndGetStart('workloadShort', id).mono >= USUAL_START_MS
 }

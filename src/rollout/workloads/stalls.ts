@@ -98,7 +98,7 @@ function isStillStalled(
 ): boolean {
   if (rollout.rules.workloads !== 'Protect' || unfinishedOf(rollout).length === 0) return false
   if (isAcceptedWorkload(id, rollout, reconcile)) return false
-  if (reconcile.ask('workload', id, workloadPollMs(MIN_WAIT_MS), {})?.ok !== true) return true
+  if (reconcile.ask('workload', id, workloadPollMs(MIN_WAIT_MS), {})?.is !== 'Ok') return true
   const tally = tallyOf(id, reconcile)
   if (tally === undefined) return false
   if (held !== undefined && isStillHeld(held, tally, rollout)) return true
@@ -118,7 +118,7 @@ export function noteStall(id: WorkloadID, rollout: Rollout, reconcile: Reconcile
   if (stalled.has(id) || stalled.size >= MAX_STALLED) return
   const tally = tallyOf(id, reconcile)
   // A StatefulSet that lacks no pod of the drain stalls it for one that was broken before.
-  const needsAll = tally?.isOrdered === true && tally.replacements.are === 'NotNeeded'
+  const needsAll = tally?.isOrdered === true && tally.replacements.is === 'NotNeeded'
   stalled.set(id, {
     expected: needsAll ? tally.desired : readyBefore(id, reconcile),
     held: undefined,
@@ -161,7 +161,7 @@ export function workloadStateText(id: WorkloadID, reconcile: Reconcile, expected
   const tally = tallyOf(id, reconcile)
   if (tally !== undefined) return shortageText(tally, expected)
   const answer = reconcile.answer('workload', id)
-  return answer?.ok === false
+  return answer?.is === 'Failed'
     ? `cannot read ${workloadText(id)}: ${answer.error}`
     : `checking ${workloadText(id)}`
 }

@@ -23,7 +23,7 @@ const cordonedDrains = (reconcile: Reconcile): NonNullable<Work['moved']>[] =>
 /** While this holds, an empty `strandedPods` is no reason to store a stall. */
 export function isReadingStrandedPods(reconcile: Reconcile): boolean {
   if (cordonedDrains(reconcile).length === 0) return false
-  if (reconcile.ask('unschedulablePods', '', POLL_MS)?.ok === true) return false
+  if (reconcile.ask('unschedulablePods', '', POLL_MS)?.is === 'Ok') return false
   return !reconcile.timers.keepAndCheckElapsed('strandedUnread', 'cluster', UNREAD_LIMIT_MS)
 }
 
@@ -31,7 +31,7 @@ export function strandedPods(reconcile: Reconcile): readonly UnschedulablePod[] 
   const drains = cordonedDrains(reconcile)
   if (drains.length === 0) return []
   const answer = reconcile.ask('unschedulablePods', '', POLL_MS)
-  if (answer?.ok !== true) return []
+  if (answer?.is !== 'Ok') return []
   return answer.value.filter(
     (pod) => drains.some((moved) => wasDisplaced(pod, moved)) && !hasStandIn(pod, reconcile),
   )

@@ -45,12 +45,12 @@ export interface Tally extends WorkloadRead {
 }
 
 export type Replacements =
-  | { readonly are: 'NotNeeded' }
-  | { readonly are: 'Starting' | 'Failing'; readonly pods: readonly WorkloadPod[] }
+  | { readonly is: 'NotNeeded' }
+  | { readonly is: 'Starting' | 'Failing'; readonly pods: readonly WorkloadPod[] }
   | UnplacedReplacements
 
 interface UnplacedReplacements {
-  readonly are: 'Unplaced'
+  readonly is: 'Unplaced'
   readonly cause: 'Unschedulable' | 'Uncreated'
   readonly why: string
 }
@@ -59,7 +59,7 @@ interface UnplacedReplacements {
 export const tallyOf = (id: WorkloadID, reconcile: Reconcile): Tally | undefined =>
   reconcile.once(`tally ${id}`, () => {
     const answer = reconcile.answer('workload', id)
-    if (answer?.ok !== true || answer.value.state !== 'Present') return undefined
+    if (answer?.is !== 'Ok' || answer.value.is !== 'Present') return undefined
     const { pods: listed } = answer.value
     const pods = crashesOnTarget(id, reconcile) ? listed.map(failingBetweenCrashes) : listed
     const read = { ...answer.value, pods, id, at: answer.at }
@@ -98,15 +98,15 @@ const seenForMs = (
 type Counts = Omit<Tally, 'replacements'>
 
 function replacementsOf(counts: Counts, reconcile: Reconcile): Replacements {
-  if (counts.ready >= counts.expected) return { are: 'NotNeeded' }
+  if (counts.ready >= counts.expected) return { is: 'NotNeeded' }
   const unready = counts.pods.filter((pod) => isReplica(pod) && !counts.steady.includes(pod))
   const since = replacedSince(counts.id, reconcile)
   const created = unready.filter(({ createdAt }) => createdAt >= since)
 
   const unplaced = findUnplaced(counts, created, reconcile)
   if (unplaced !== undefined) return unplaced
-  if (created.some(isFailing)) return { are: 'Failing', pods: created.filter(isFailing) }
-  return { are: 'Starting', pods: created.length > 0 ? created : unready }
+  if (created.some(isFailing)) return { is: 'Failing', pods: created.filter(isFailing) }
+  return { is: 'Starting', pods: created.length > 0 ? created : unready }
 }
 
 /** The workload's controller counts the pod. */
@@ -143,9 +143,9 @@ function findUnplaced(
   const neededMs = first === undefined ? uncreatedMs(counts) : UNSCHEDULABLE_MS
   const seenMs = seenForMs('unplaced', `${counts.id} ${neededMs}`, counts, reconcile)
   if (Math.max(0, seenMs) < neededMs) return undefined
-  if (first !== undefined) return { are: 'Unplaced', cause: 'Unschedulable', why: podText(first) }
+  if (first !== undefined) return { is: 'Unplaced', cause: 'Unschedulable', why: podText(first) }
   const refusal = counts.replicaFailure === undefined ? '' : ` (${counts.replicaFailure})`
-  return { are: 'Unplaced', cause: 'Uncreated', why: `no new pod is created${refusal}` }
+  return { is: 'Unplaced', cause: 'Uncreated', why: `no new pod is created${refusal}` }
 }
 
 /** After an eviction, a refusal may date from when the old pod still used its quota. */
@@ -180,14 +180,14 @@ function podText({ name, node, condition }: WorkloadPod): string {
 export function shortageText(tally: Tally, expected: number = tally.expected): string {
   const { id, ready, replacements, pods } = tally
   const broken = firstBrokenInOrder(tally)
-  if (broken !== undefined && replacements.are === 'NotNeeded')
+  if (broken !== undefined && replacements.is === 'NotNeeded')
     return `${workloadText(id)} would not recreate an evicted pod while ${podText(broken)}`
   if (ready >= expected) return `moving a pod of ${workloadText(id)}`
   const state = pods.some(({ isDetached }) => isDetached)
     ? `${workloadText(id)} has no Ready replacement for its old pod`
     : `${workloadText(id)} has ${ready} of ${plural(expected, 'pod')} Ready`
-  if (replacements.are === 'NotNeeded') return state
-  if (replacements.are === 'Unplaced') return `${state}: ${replacements.why}`
+  if (replacements.is === 'NotNeeded') return state
+  if (replacements.is === 'Unplaced') return `${state}: ${replacements.why}`
   const [pod] = replacements.pods
   return pod === undefined ? state : `${state}: ${podText(pod)}`
 }
@@ -206,6 +206,6 @@ export function firstBrokenInOrder({
   if (!isOrdered) return undefined
   return pods
     .filter(({ condition }) => condition.is !== 'Ready')
-    .filter(({ condition }) => condition.is !== 'Unschedulable' || replacements.are === 'NotNeeded')
+    .filter(({ condition }) => condition.is !== 'Unschedulable' || replacements.is === 'NotNeeded')
     .toSorted(ascending(({ name }) => ordinalOf(name)))[0]
 }

@@ -32,7 +32,12 @@ function keepInEveryNamespace<T extends Meta>(
     )
       return undefined
     const answer = await client.create<Meta>(kind, { metadata: { name, namespace }, ...content })
-    if (!answer.ok && answer.status !== 409 && answer.status !== 403 && answer.status !== 404)
+    if (
+      answer.is === 'Failed' &&
+      answer.status !== 409 &&
+      answer.status !== 403 &&
+      answer.status !== 404
+    )
       throw new Error(answer.message)
     return undefined
   })

@@ -53,7 +53,7 @@ export function startBundledChart(context: ControllerContext): void {
     if (isCurrent && !needsRepeat(job)) return undefined
     if (job !== undefined) await client.remove(JOBS, job, { propagation: 'Background' })
     const answer = await client.create<Job>(JOBS, jobOf(wanted))
-    if (!answer.ok) throw new Error(answer.message)
+    if (answer.is === 'Failed') throw new Error(answer.message)
     jobs.learn(answer.object)
     return undefined
   })

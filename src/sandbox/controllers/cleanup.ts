@@ -104,7 +104,7 @@ export function startNamespaces(context: ControllerContext): void {
       { ...namespace, spec: { finalizers: [] } },
       'finalize',
     )
-    if (!answer.ok && answer.status !== 404)
+    if (answer.is === 'Failed' && answer.status !== 404)
       throw new Error(`cannot finalize namespace ${name}: ${answer.message}`)
     return undefined
   })

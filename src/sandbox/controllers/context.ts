@@ -148,7 +148,7 @@ const claim = ({ spec }: PersistentVolume): readonly string[] => [
 export async function createNamedPod(context: ControllerContext, pod: Pod): Promise<void> {
   const { client, pods } = context
   const answer = await client.create<Pod>(PODS, pod)
-  if (answer.ok) return pods.learn(answer.object)
+  if (answer.is === 'Ok') return pods.learn(answer.object)
   const name = pod.metadata?.name ?? ''
   if (answer.status !== 409) throw new Error(`cannot create pod ${name}: ${answer.message}`)
   const existing = await client.get<Pod>(PODS, pod.metadata?.namespace, name)

@@ -39,7 +39,8 @@ async function reconcile(context: ControllerContext, key: string): Promise<undef
   const counts = nextReplicaCounts(deployment, newest, old)
   if (newest === undefined) {
     const answer = await client.create(REPLICA_SETS, setFor(deployment, hash, counts.newest))
-    if (!answer.ok) throw new Error(`cannot create ReplicaSet ${name}: ${answer.message}`)
+    if (answer.is === 'Failed')
+      throw new Error(`cannot create ReplicaSet ${name}: ${answer.message}`)
     replicaSets.learn(answer.object)
   }
   for (const set of sets) {

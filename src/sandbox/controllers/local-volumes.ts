@@ -34,7 +34,7 @@ export async function provisionLocalVolumes(
         nodeAffinity: { required: { nodeSelectorTerms: [term] } },
       },
     })
-    if (!answer.ok) throw new Error(`cannot provision ${name}: ${answer.message}`)
+    if (answer.is === 'Failed') throw new Error(`cannot provision ${name}: ${answer.message}`)
     volumes.learn(answer.object)
   }
 }

@@ -158,7 +158,7 @@ class Scheduler {
       metadata: { name, namespace, uid },
       target: { apiVersion: 'v1', kind: 'Node', name: node.metadata.name },
     })
-    if (answer.ok) return true
+    if (answer.is === 'Ok') return true
     if (answer.status === 409) {
       // Already bound: an earlier response was lost.
       const existing = await this.client.get<Pod>(PODS, namespace, name)

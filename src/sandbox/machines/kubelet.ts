@@ -101,7 +101,8 @@ class SimulatedKubelet implements Kubelet {
       NODES,
       newNode(this.machine, this.fleet.clock.wall(), this.fleet.kubeletEndpoint),
     )
-    if (!answer.ok) throw new Error(`cannot register node ${this.machine.name}: ${answer.message}`)
+    if (answer.is === 'Failed')
+      throw new Error(`cannot register node ${this.machine.name}: ${answer.message}`)
     this.nodeUID = answer.object.metadata.uid
   }
 
@@ -116,7 +117,7 @@ class SimulatedKubelet implements Kubelet {
       this.machine.name,
       { spec },
     )
-    if (answer.ok) return
+    if (answer.is === 'Ok') return
     if (answer.status !== 404)
       throw new Error(`cannot renew the Lease of node ${this.machine.name}: ${answer.message}`)
     await this.host.client.create<Lease>(LEASES, {

@@ -206,7 +206,7 @@ export function createStaticPods({ fleet, machine, client }: PodHost): StaticPod
     }
     if (seen === undefined) {
       const answer = await client.create<Pod>(PODS, mirrorPod(name, component, part))
-      if (!answer.ok) throw new Error(answer.message)
+      if (answer.is === 'Failed') throw new Error(answer.message)
       seen = answer.object
     }
     const status = statusOf(component, part, seen, formatTime(clock.wall()))

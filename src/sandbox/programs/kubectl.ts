@@ -32,7 +32,7 @@ export const kubectlProgram: ImageProgram = async (_pod, _machine, io) => {
       { spec: { unschedulable: unschedulable ? true : null } },
       { type: 'strategic' },
     )
-    if (!answer.ok) {
+    if (answer.is === 'Failed') {
       io.log(`error: unable to ${verb} node "${name}": ${answer.message}`)
       return 1
     }

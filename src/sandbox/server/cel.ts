@@ -305,7 +305,7 @@ const functions: Readonly<Record<string, (...given: readonly Value[]) => Value>>
   },
   duration(text) {
     const read = parseDuration(String(text as string))
-    if (!read.ok)
+    if (read.is === 'Failed')
       throw new CelError("type conversion error from 'string' to 'google.protobuf.Duration'")
     return new Span(read.ns)
   },

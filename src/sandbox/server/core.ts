@@ -27,7 +27,7 @@ export interface ParsedRequest {
 
 export type Handler = (who: Who, request: Request) => ParsedRequest
 
-export type ObjectRoute = Extract<Route, { kind: 'object' }>
+export type ObjectRoute = Extract<Route, { is: 'object' }>
 
 /** Throws 403 Forbidden unless the user is allowed to make the request. */
 export function authorize(core: Core, who: Who, target: ObjectRoute, call: Call): void {

@@ -25,14 +25,14 @@ export function createHandler(core: Core): Handler {
   return (who, request) => {
     const target = route(core.registry, request.path)
     const call = callOf(who, request, target)
-    const write = target.kind === 'object' && request.method !== 'GET'
+    const write = target.is === 'object' && request.method !== 'GET'
     return {
       call,
       route: target,
       write,
       run() {
         core.history.count(call.user, call.verb, call.resource)
-        if (target.kind === 'other')
+        if (target.is === 'other')
           return {
             answer: catchApiError(() => handleNonResource(core, who, request)),
             recorded: undefined,
@@ -49,7 +49,7 @@ export function createHandler(core: Core): Handler {
 }
 
 function callOf(who: Who, request: Request, target: Route): Call {
-  if (target.kind === 'other')
+  if (target.is === 'other')
     return { user: who.user, verb: verbs[request.method], group: '', resource: request.path }
   const { resource, namespace, name, subresource } = target
   const many = name === undefined

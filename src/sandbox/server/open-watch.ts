@@ -41,7 +41,7 @@ function start(
 ): () => void {
   const { route: target, call } = parsed
   const query = request.query ?? {}
-  if (target.kind !== 'object') throw methodNotAllowed()
+  if (target.is !== 'object') throw methodNotAllowed()
   core.history.count(call.user, 'watch', call.resource)
   authorize(core, who, target, { ...call, verb: 'watch' })
   const { resource, namespace } = target

@@ -7,23 +7,23 @@ import type { Json, JsonObject } from '../../base/json.ts'
 export const protobufType = 'application/vnd.kubernetes.protobuf'
 
 type Field = { readonly name: string; readonly repeated?: true } & (
-  | { readonly kind: 'string' | 'bool' | 'int' }
-  | { readonly kind: 'map'; readonly bytes?: true }
-  | { readonly kind: 'message'; readonly of: Message }
+  | { readonly is: 'string' | 'bool' | 'int' }
+  | { readonly is: 'map'; readonly bytes?: true }
+  | { readonly is: 'message'; readonly of: Message }
 )
 type Message = Readonly<Record<number, Field>>
 
-const text = (name: string): Field => ({ name, kind: 'string' })
-const nested = (name: string, of: Message): Field => ({ name, kind: 'message', of })
+const text = (name: string): Field => ({ name, is: 'string' })
+const nested = (name: string, of: Message): Field => ({ name, is: 'message', of })
 const list = (field: Field): Field => ({ ...field, repeated: true })
 const metadata: Message = {
   1: text('name'),
   2: text('generateName'),
   3: text('namespace'),
-  11: { name: 'labels', kind: 'map' },
-  12: { name: 'annotations', kind: 'map' },
+  11: { name: 'labels', is: 'map' },
+  12: { name: 'annotations', is: 'map' },
 }
-const meta: Field = { name: 'metadata', kind: 'message', of: metadata }
+const meta: Field = { name: 'metadata', is: 'message', of: metadata }
 const asked: Message = {
   1: text('namespace'),
   2: text('verb'),
@@ -34,15 +34,15 @@ const asked: Message = {
   7: text('name'),
 }
 const review: Message = {
-  1: { name: 'resourceAttributes', kind: 'message', of: asked },
-  2: { name: 'nonResourceAttributes', kind: 'message', of: { 1: text('path'), 2: text('verb') } },
+  1: { name: 'resourceAttributes', is: 'message', of: asked },
+  2: { name: 'nonResourceAttributes', is: 'message', of: { 1: text('path'), 2: text('verb') } },
 }
 
 const container: Message = {
   1: text('name'),
   2: text('image'),
   3: list(text('command')),
-  6: list(nested('ports', { 3: { name: 'containerPort', kind: 'int' } })),
+  6: list(nested('ports', { 3: { name: 'containerPort', is: 'int' } })),
 }
 
 const messages: Readonly<Record<string, Message>> = {
@@ -50,22 +50,22 @@ const messages: Readonly<Record<string, Message>> = {
   'v1/ServiceAccount': { 1: meta },
   'v1/ConfigMap': {
     1: meta,
-    2: { name: 'data', kind: 'map' },
-    3: { name: 'binaryData', kind: 'map', bytes: true },
-    4: { name: 'immutable', kind: 'bool' },
+    2: { name: 'data', is: 'map' },
+    3: { name: 'binaryData', is: 'map', bytes: true },
+    4: { name: 'immutable', is: 'bool' },
   },
   'v1/Secret': {
     1: meta,
-    2: { name: 'data', kind: 'map', bytes: true },
+    2: { name: 'data', is: 'map', bytes: true },
     3: text('type'),
-    4: { name: 'stringData', kind: 'map' },
-    5: { name: 'immutable', kind: 'bool' },
+    4: { name: 'stringData', is: 'map' },
+    5: { name: 'immutable', is: 'bool' },
   },
   'apps/v1/Deployment': {
     1: meta,
     2: nested('spec', {
-      1: { name: 'replicas', kind: 'int' },
-      2: nested('selector', { 1: { name: 'matchLabels', kind: 'map' } }),
+      1: { name: 'replicas', is: 'int' },
+      2: nested('selector', { 1: { name: 'matchLabels', is: 'map' } }),
       3: nested('template', {
         1: meta,
         2: nested('spec', { 2: list(nested('containers', container)) }),
@@ -74,22 +74,22 @@ const messages: Readonly<Record<string, Message>> = {
   },
   'authorization.k8s.io/v1/SelfSubjectAccessReview': {
     1: meta,
-    2: { name: 'spec', kind: 'message', of: review },
+    2: { name: 'spec', is: 'message', of: review },
   },
   'v1/DeleteOptions': deleteOptions(),
   'meta.k8s.io/v1/DeleteOptions': deleteOptions(),
   'policy/v1/Eviction': {
     1: meta,
-    2: { name: 'deleteOptions', kind: 'message', of: deleteOptions() },
+    2: { name: 'deleteOptions', is: 'message', of: deleteOptions() },
   },
 }
 
 function deleteOptions(): Message {
   return {
-    1: { name: 'gracePeriodSeconds', kind: 'int' },
+    1: { name: 'gracePeriodSeconds', is: 'int' },
     2: {
       name: 'preconditions',
-      kind: 'message',
+      is: 'message',
       of: { 1: text('uid'), 2: text('resourceVersion') },
     },
     4: text('propagationPolicy'),
@@ -128,7 +128,7 @@ function decode(body: Buffer, message: Message): JsonObject {
     const before = result[field.name]
     const decoded = valueOf(field, value)
     if (field.repeated) result[field.name] = [...((before ?? []) as Json[]), decoded]
-    else if (field.kind === 'map')
+    else if (field.is === 'map')
       result[field.name] = { ...(before as JsonObject | undefined), ...(decoded as JsonObject) }
     else if (decoded !== '') result[field.name] = decoded
   }
@@ -136,9 +136,9 @@ function decode(body: Buffer, message: Message): JsonObject {
 }
 
 function valueOf(field: Field, value: number | Buffer): Json {
-  if (typeof value === 'number') return field.kind === 'bool' ? value !== 0 : value
-  if (field.kind === 'message') return decode(value, field.of)
-  return field.kind === 'map' ? entry(value, field.bytes === true) : value.toString('utf8')
+  if (typeof value === 'number') return field.is === 'bool' ? value !== 0 : value
+  if (field.is === 'message') return decode(value, field.of)
+  return field.is === 'map' ? entry(value, field.bytes === true) : value.toString('utf8')
 }
 
 /**

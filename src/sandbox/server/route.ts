@@ -3,17 +3,17 @@ import type { Resource } from './types.ts'
 
 export type Route =
   | {
-      readonly kind: 'object'
+      readonly is: 'object'
       readonly resource: Resource
       readonly namespace: string | undefined
       readonly name: string | undefined
       readonly subresource: string | undefined
     }
-  | { readonly kind: 'other'; readonly path: string }
+  | { readonly is: 'other'; readonly path: string }
 
 /** Parses `/api/v1/…` and `/apis/<group>/<version>/…`. */
 export function route(registry: Registry, path: string): Route {
-  const other: Route = { kind: 'other', path }
+  const other: Route = { is: 'other', path }
   const parts = path
     .split('/')
     .filter((part) => part !== '')
@@ -34,9 +34,9 @@ export function route(registry: Registry, path: string): Route {
   ) {
     const resource = registry.find(group, version, third)
     if (resource === undefined || !resource.namespaced) return other
-    return { kind: 'object', resource, namespace: second, name: fourth, subresource: fifth }
+    return { is: 'object', resource, namespace: second, name: fourth, subresource: fifth }
   }
   const resource = registry.find(group, version, first ?? '')
   if (resource === undefined) return other
-  return { kind: 'object', resource, namespace: undefined, name: second, subresource: third }
+  return { is: 'object', resource, namespace: undefined, name: second, subresource: third }
 }

@@ -140,7 +140,7 @@ async function startWatch(
     const gone = expired(`too old resource version: ${since} (${core.store.revision})`).answer
     return core.faults.random() < 0.5 ? refuse(gone) : reportAsEvent(gone)
   }
-  if (parsed.route.kind === 'object' && parsed.route.name !== undefined) {
+  if (parsed.route.is === 'object' && parsed.route.name !== undefined) {
     // Only collections can be watched. For the path of a single object, the server answers with the
     // object.
     const { answer } = parsed.run()

@@ -235,7 +235,7 @@ function isFor(
   if (query['labelSelector'] === undefined) return true
   const selector = parseSelector(query['labelSelector'])
   return (
-    selector.ok &&
+    selector.is === 'Ok' &&
     matchesSelector(
       selector.selector,
       member(metadata, 'labels') as Readonly<Record<string, string>>,

@@ -33,7 +33,7 @@ export async function replayChannel({ input, expect }: Case): Promise<Json> {
     const symbolic = (text: string): string =>
       text.replaceAll(`http://${host}`, '$BASE').replaceAll(host, '$HOST')
     return {
-      ...(answer.ok
+      ...(answer.is === 'Ok'
         ? { resolved: symbolic(answer.resolved), version: symbolic(answer.version) }
         : { error: allowed(symbolic(answer.error), expect) }),
       requests: sameHeaders(
@@ -51,7 +51,7 @@ export async function replayChannel({ input, expect }: Case): Promise<Json> {
 
 async function ask(url: string, clusterID: string, latestVersion: string): Promise<ChannelAnswer> {
   const unusable = checkChannelURL(url)
-  if (unusable !== undefined) return { ok: false, error: unusable }
+  if (unusable !== undefined) return { is: 'Failed', error: unusable }
   const outside = createOutside({ clock: systemClock, log: silentLog, env: {} })
   try {
     const answer = await outside.get(
@@ -62,7 +62,7 @@ async function ask(url: string, clusterID: string, latestVersion: string): Promi
     )
     return interpretAnswer(url, answer)
   } catch (error) {
-    return { ok: false, error: messageOf(error) }
+    return { is: 'Failed', error: messageOf(error) }
   }
 }
 

@@ -271,7 +271,7 @@ function ownKeysLeft(keys: JsonObject): JsonObject {
 
 function completeJob(rawPlan: JsonObject, node: JsonObject): JsonObject {
   const decoded = decodePlan(rawPlan)
-  if (!decoded.ok) throw new Error(decoded.error)
+  if (decoded.is === 'Failed') throw new Error(decoded.error)
   const { settings } = parseSettings(
     {
       SYSTEM_UPGRADE_CONTROLLER_NAME: NAME,

@@ -34,7 +34,7 @@ export function replaySelectNodes({ input }: Pick<Case, 'input'>): Json {
     nodes,
     pods: nodes.map(({ name }) => aPulled(pullPodName(plan.name, name, hash), name)),
     answers: answers('dryRun', [
-      [`${plan.key}/${hash}/${plan.plan.metadata.generation}`, { at: 0, ok: true, value: true }],
+      [`${plan.key}/${hash}/${plan.plan.metadata.generation}`, { at: 0, is: 'Ok', value: true }],
     ]),
     confirmed: new Set(claimed.map((node) => claimKey({ ref: plan, hash }, node))),
   })
@@ -69,7 +69,7 @@ const stored = (object: JsonObject): JsonObject => ({
 
 /** Converts the result to the format of `expect`. */
 export function answer(chosen: ReturnType<typeof selectNodes>): JsonObject {
-  return chosen.ok
+  return chosen.is === 'Ok'
     ? { hostnames: chosen.hostnames, nodes: chosen.nodes.map(({ name }) => name) }
     : { error: chosen.error }
 }

@@ -37,7 +37,7 @@ function unlessUndecodable(replay: Replay): Replay {
     const cause = vector.expect['decodeError']
     if (cause === undefined) return replay(vector)
     const decoded = decodePlan(vector.input['plan'] ?? null)
-    if (decoded.ok) return vector.expect
+    if (decoded.is === 'Ok') return vector.expect
     const tooNarrow = textAt(cause).endsWith('of type int32')
     return tooNarrow || !/^(?:metadata|spec|status)\b/.test(decoded.error)
       ? { error: decoded.error }
@@ -54,7 +54,7 @@ function replayHash({ input }: Case): Json {
     ]),
   )
   const made = latestHash({ plan, latestVersion: plan.status.latestVersion, secrets })
-  if (!made.ok) return { error: made.error, hash: plan.status.latestHash }
+  if (made.is === 'Failed') return { error: made.error, hash: plan.status.latestHash }
   return {
     hash: made.hash,
     ...(made.digestParts.length > 0 ? { digestParts: made.digestParts } : {}),
@@ -128,9 +128,9 @@ function replayName({ input }: Case): Json {
 function replayWindow({ input }: Case): Json {
   const parsed = parseWindow(input['window'] as unknown as TimeWindowSpec)
   const inside = listAt(input['instants']).map(
-    (text) => parsed.ok && isInside(parsed.window, instantOf(textAt(text))),
+    (text) => parsed.is === 'Ok' && isInside(parsed.window, instantOf(textAt(text))),
   )
-  return { inside, ...(parsed.ok ? {} : { error: parsed.error }) }
+  return { inside, ...(parsed.is === 'Ok' ? {} : { error: parsed.error }) }
 }
 
 /** RFC 3339 to the nanosecond. */
@@ -144,7 +144,7 @@ function instantOf(text: string): Instant {
 
 function planOf(raw: Json | undefined): Plan {
   const decoded = decodePlan(raw ?? null)
-  if (!decoded.ok) throw new Error(`the Plan does not decode: ${decoded.error}`)
+  if (decoded.is === 'Failed') throw new Error(`the Plan does not decode: ${decoded.error}`)
   return decoded.plan
 }
 

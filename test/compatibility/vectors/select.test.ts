@@ -27,7 +27,7 @@ describe('selectNodes', () => {
             HASH,
             given,
           )
-          if (!chosen.ok) throw new Error(chosen.error)
+          if (chosen.is === 'Failed') throw new Error(chosen.error)
           const names = chosen.nodes.map(({ name }) => name)
           expect(names).toEqual(names.toSorted())
           expect(chosen.hostnames).toEqual(names)
@@ -54,7 +54,7 @@ describe('selectNodes', () => {
     const done = node('a', { 'plan.upgrade.cattle.io/server-plan': HASH })
     const older = node('b', { 'plan.upgrade.cattle.io/server-plan': 'older' })
     const chosen = selectNodes(planWith({ concurrency: 9 }), HASH, [done, older])
-    expect(chosen).toMatchObject({ ok: true, hostnames: ['b'] })
+    expect(chosen).toMatchObject({ is: 'Ok', hostnames: ['b'] })
   })
 
   test('returns an error for a hostname in status.applying that is not a valid label value, like SUC', () => {
@@ -62,7 +62,7 @@ describe('selectNodes', () => {
       node('a'),
     ])
     expect(chosen).toMatchObject({
-      ok: false,
+      is: 'Failed',
       error: expect.stringContaining(
         'values[0][kubernetes.io/hostname]: Invalid value: "not valid"',
       ),

@@ -17,8 +17,8 @@ export interface OrderNode {
 }
 
 type Eligible =
-  | { readonly ok: true; readonly selector: Selector }
-  | { readonly ok: false; readonly error: string }
+  | { readonly is: 'Ok'; readonly selector: Selector }
+  | { readonly is: 'Failed'; readonly error: string }
 
 /**
  * A node is selected by the Plan's selector, with a hostname label, if it is neither disabled nor
@@ -26,13 +26,13 @@ type Eligible =
  */
 function eligibleNodes(plan: Plan, latestHash: string): Eligible {
   const selector = compileLabelSelector(plan.spec.nodeSelector)
-  if (!selector.ok) return selector
+  if (selector.is === 'Failed') return selector
   const hasHostname = makeRequirement(LABEL_HOSTNAME, 'exists', [])
-  if (!hasHostname.ok) return hasHostname
+  if (hasHostname.is === 'Failed') return hasHostname
   const notDone = makeRequirement(planLabel(plan.metadata.name), 'notin', ['disabled', latestHash])
-  if (!notDone.ok) return notDone
+  if (notDone.is === 'Failed') return notDone
   return {
-    ok: true,
+    is: 'Ok',
     selector: addRequirements(selector.selector, hasHostname.requirement, notDone.requirement),
   }
 }
@@ -47,14 +47,14 @@ export function selectNodes<Node extends OrderNode>(
   latestHash: string,
   nodes: readonly Node[],
 ):
-  | { readonly ok: true; readonly nodes: readonly Node[]; readonly hostnames: readonly string[] }
-  | { readonly ok: false; readonly error: string } {
+  | { readonly is: 'Ok'; readonly nodes: readonly Node[]; readonly hostnames: readonly string[] }
+  | { readonly is: 'Failed'; readonly error: string } {
   const eligible = eligibleNodes(plan, latestHash)
-  if (!eligible.ok) return eligible
+  if (eligible.is === 'Failed') return eligible
   const applying = plan.status.applying
   if (applying.length > 0) {
     const known = makeRequirement(LABEL_HOSTNAME, 'in', applying)
-    if (!known.ok) return known
+    if (known.is === 'Failed') return known
   }
 
   const willing = nodes.filter((node) => matchesSelector(eligible.selector, node.labels))
@@ -64,7 +64,7 @@ export function selectNodes<Node extends OrderNode>(
   const candidates = free === 0 ? [] : willing.filter((node) => !holdsSlot(node))
   const taken = candidateOrder(plan.metadata.uid, latestHash, candidates).slice(0, free)
   const chosen = [...kept, ...taken].sort((a, b) => compareText(a.name, b.name))
-  return { ok: true, nodes: chosen, hostnames: chosen.map(hostname) }
+  return { is: 'Ok', nodes: chosen, hostnames: chosen.map(hostname) }
 }
 
 function hostname(node: OrderNode): string {

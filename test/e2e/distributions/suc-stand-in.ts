@@ -54,11 +54,11 @@ export async function startJobAsSuc(
 ): Promise<void> {
   const where = [`--namespace=${NAMESPACE}`, 'plan', name]
   const decoded = decodePlan(JSON.parse(await cluster.kubectl('get', ...where, '--output=json')))
-  if (!decoded.ok) throw new Error(decoded.error)
+  if (decoded.is === 'Failed') throw new Error(decoded.error)
   const { plan } = decoded
   const latestVersion = toTagForm(release.version)
   const hashed = latestHash({ plan, latestVersion, secrets: new Map() })
-  if (!hashed.ok) throw new Error(hashed.error)
+  if (hashed.is === 'Failed') throw new Error(hashed.error)
   const status = { applying: [node], latestVersion, latestHash: hashed.hash }
   await cluster.kubectl(
     'patch',

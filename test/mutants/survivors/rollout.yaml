@@ -138,7 +138,7 @@
   test: keeps to the patches of a cluster that already runs the channel's minor version
 
 - file: src/rollout/plans/ask-channel.ts
-  name: "askChannel: never true: !earlier.ok"
+  name: "askChannel: never true: earlier.is === 'Failed'"
   kind: gap
   reason: No unit test lacks an answer from the earlier minor version's channel.
 
@@ -205,12 +205,12 @@
   reason: The search finds the same window, only more slowly.
 
 - file: src/rollout/policy/restart-rules.ts
-  name: "policyInForce: never true: view.ok"
+  name: "policyInForce: never true: view.is === 'Ok'"
   kind: gap
   reason: No unit test has a restart that inherits a policy.
 
 - file: src/rollout/policy/rules.ts
-  name: "gateFaults: always true: check.kind === 'prometheus'"
+  name: "gateFaults: always true: check.is === 'prometheus'"
   kind: gap
   reason: No unit test checks that a gate's invalid selector makes the policy unusable.
 
@@ -258,7 +258,7 @@
   reason: No unit test checks that work without a `kubectl` key does not gain one here.
 
 - file: src/rollout/stages/deleted-plan.ts
-  name: "completeForeignJob: never true: read?.ok === true"
+  name: "completeForeignJob: never true: read?.is === 'Ok'"
   kind: gap
   reason: No unit test reads the pods of a Job in another namespace to find that it succeeded.
 
@@ -389,7 +389,7 @@
   reason: No unit test has a chosen revision without an upgrade image.
 
 - file: src/rollout/status/notification-test.ts
-  name: "testWebhooks: always true: !view.ok || view.testRequest === undefined || view.testRequest === recorded?.request"
+  name: "testWebhooks: always true: view.is === 'Failed' || view.testRequest === undefined || view.testRequest === recorded?.request"
   kind: scenario
   scenario: test/scenarios/policies/test-notification.test.ts
   test: a second test does not report the result of the first

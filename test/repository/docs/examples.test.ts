@@ -26,7 +26,7 @@ function plansOf(file: string): Plan[] {
   return objectsOf(file).flatMap((object) => {
     if (object['kind'] !== 'Plan') return []
     const decoded = decodePlan(object)
-    if (!decoded.ok) throw new Error(`${file}: ${decoded.error}`)
+    if (decoded.is === 'Failed') throw new Error(`${file}: ${decoded.error}`)
     return [decoded.plan]
   })
 }
@@ -202,7 +202,7 @@ test('Renovate, configured as documented, finds each version that users set, and
 
 function selects(plan: Plan, labels: Readonly<Record<string, string>>): boolean {
   const compiled = compileLabelSelector(plan.spec.nodeSelector)
-  return compiled.ok && matchesSelector(compiled.selector, labels)
+  return compiled.is === 'Ok' && matchesSelector(compiled.selector, labels)
 }
 
 describe('problemsOf finds', () => {

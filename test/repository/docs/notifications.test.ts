@@ -40,7 +40,7 @@ function sent(): Record<string, unknown> | undefined {
     spec: { planNames: ['agent-plan'], notify: [{ url: 'http://x' }] },
   }
   const policy = decodePolicy(raw as never)
-  if (policy?.ok !== true) throw new Error(policy?.error ?? 'no policy')
+  if (policy?.is !== 'Ok') throw new Error(policy?.error ?? 'no policy')
   const sent = { hash, keys: [], stalls: 0 }
   const planState = {
     v: 1 as const,
@@ -54,7 +54,7 @@ function sent(): Record<string, unknown> | undefined {
   ]
   const { notifications: notices } = decide(
     aWorld({
-      plans: [{ ...view, state: { ok: true, value: planState } }],
+      plans: [{ ...view, state: { is: 'Ok', value: planState } }],
       policies: [policy],
       nodes,
     }),

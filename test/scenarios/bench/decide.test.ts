@@ -13,6 +13,6 @@ test('the measured worlds are what they are called', () => {
   )
   expect(new Set(holds.map((hold) => hold.reason))).toEqual(new Set(['UntoleratedTaint']))
   expect(
-    held.steps.flatMap((step) => step.actions).some((action) => action.do === 'createPod'),
+    held.steps.flatMap((step) => step.actions).some((action) => action.is === 'createPod'),
   ).toBe(false)
 })

@@ -34,13 +34,13 @@ export async function sucPlan(
   const { name } = manifest.metadata
   const read = (): Plan => {
     const decoded = decodePlan(s.plan(name) as unknown as Json)
-    if (!decoded.ok) throw new Error(decoded.error)
+    if (decoded.is === 'Failed') throw new Error(decoded.error)
     return decoded.plan
   }
   const plan = read()
   const version = toTagForm(plan.spec.version ?? '')
   const made = latestHash({ plan, latestVersion: version, secrets: new Map() })
-  if (!made.ok) throw new Error(made.error)
+  if (made.is === 'Failed') throw new Error(made.error)
   const at = '2026-01-01T00:00:00Z'
   const condition = (type: string, status: string, reason: string) => ({
     type,

@@ -30,8 +30,8 @@ export function recordedAnswers(): readonly ({ readonly schedule: string } & Ans
 
 export function answer({ schedule, zone, after }: Question): Answer {
   const [cron, place] = [parseCron(schedule), loadZone(zone)]
-  if (!cron.ok) return { error: cron.error }
-  if (!place.ok) throw new Error(place.error)
+  if (cron.is === 'Failed') return { error: cron.error }
+  if (place.is === 'Failed') throw new Error(place.error)
   const next: string[] = []
   for (let at: number | undefined = Date.parse(after); next.length < 3; ) {
     at = nextOccurrence(cron.cron, place.zone, at)

@@ -14,8 +14,8 @@ import {
 import { compareUtf8 } from '../../../src/kube/objects/utf8-order.ts'
 
 type Token = { readonly kind: 'word' | 'symbol' | 'end'; readonly text: string }
-type Failure = { readonly ok: false; readonly error: string }
-type Values = { readonly ok: true; readonly values: readonly string[] } | Failure
+type Failure = { readonly is: 'Failed'; readonly error: string }
+type Values = { readonly is: 'Ok'; readonly values: readonly string[] } | Failure
 
 /** Longest first, as the API's scanner matches them. */
 const SYMBOLS = ['==', '!=', '=', '!', '(', ')', ',', '>', '<']
@@ -46,7 +46,7 @@ export function parseSelector(text: string): SelectorResult {
     if (!startsTerm(peek()))
       return fail(`found '${peek().text}', expected: !, identifier, or 'end of string'`)
     const made = takeRequirement(peek, take)
-    if (!made.ok) return fail(`unable to parse requirement: ${made.error}`)
+    if (made.is === 'Failed') return fail(`unable to parse requirement: ${made.error}`)
     requirements.push(made.requirement)
     const next = take()
     if (next.kind === 'end') break
@@ -54,7 +54,7 @@ export function parseSelector(text: string): SelectorResult {
     if (!startsTerm(peek())) return fail(`found '${peek().text}', expected: identifier after ','`)
   }
   return {
-    ok: true,
+    is: 'Ok',
     selector: {
       nothing: false,
       requirements: requirements.sort((a, b) => compareUtf8(a.key, b.key)),
@@ -79,14 +79,14 @@ function takeRequirement(peek: () => Token, take: () => Token): RequirementResul
     return fail(`found '${word.text}', expected: in, notin, =, ==, !=, gt, lt`)
   const values =
     operator === 'in' || operator === 'notin' ? takeList(peek, take) : takeOne(peek, take)
-  return values.ok ? makeRequirement(key, operator, values.values) : values
+  return values.is === 'Ok' ? makeRequirement(key, operator, values.values) : values
 }
 
 function takeOne(peek: () => Token, take: () => Token): Values {
-  if (peek().kind === 'end' || isSymbol(peek(), ',')) return { ok: true, values: [''] }
+  if (peek().kind === 'end' || isSymbol(peek(), ',')) return { is: 'Ok', values: [''] }
   const token = take()
   return token.kind === 'word'
-    ? { ok: true, values: [token.text] }
+    ? { is: 'Ok', values: [token.text] }
     : fail(`found '${token.text}', expected: identifier`)
 }
 
@@ -111,7 +111,7 @@ function takeList(peek: () => Token, take: () => Token): Values {
     if (!isSymbol(token, ',') && !isSymbol(token, ')'))
       return fail(`found '${token.text}', expected: ',', or identifier`)
     if (expectValue) values.add('')
-    if (isSymbol(token, ')')) return { ok: true, values: [...values].sort(compareUtf8) }
+    if (isSymbol(token, ')')) return { is: 'Ok', values: [...values].sort(compareUtf8) }
     expectValue = true
   }
 }
@@ -142,5 +142,5 @@ function isSymbol(token: Token, text: string): boolean {
 }
 
 function fail(error: string): Failure {
-  return { ok: false, error }
+  return { is: 'Failed', error }
 }

@@ -155,7 +155,7 @@ export function hashOf(view: KnownPlan): string {
     latestVersion: (view.plan.spec.version ?? '').replaceAll('+', '-'),
     secrets: new Map(),
   })
-  if (!found.ok) throw new Error(found.error)
+  if (found.is === 'Failed') throw new Error(found.error)
   return found.hash
 }
 
@@ -176,7 +176,7 @@ export function withPlanState(
     offline: { hash, nodes: [] },
     ...planState,
   }
-  return { ...view, state: { ok: true, value: kept } }
+  return { ...view, state: { is: 'Ok', value: kept } }
 }
 
 export function aPolicy(spec: object, name = 'default'): PolicyView {
@@ -206,7 +206,7 @@ export function aWork(view: KnownPlan, more: Partial<Work> = {}): Work {
 }
 
 export const aRecord = (node: string, record: Partial<NodeRecord>) =>
-  ({ ok: true, record: { v: 1, nodeUID: `uid-${node}`, ...record } }) as const
+  ({ is: 'Ok', record: { v: 1, nodeUID: `uid-${node}`, ...record } }) as const
 
 /** A failed attempt at the Plan's hash. */
 export const aFailure = (view: KnownPlan, more: Partial<FailureRecord> = {}): FailureRecord => ({
@@ -331,7 +331,7 @@ export const answers = <K extends QuestionKind>(
   new Map([...given].map(([about, answer]) => [questionKey({ kind, about }), answer]))
 
 /** Without a baseline to persist first, nodes are claimed in the first decision. */
-const NO_BASELINE = answers('addOns', [['', { at: NOW.mono, ok: false, error: 'not read' }]])
+const NO_BASELINE = answers('addOns', [['', { at: NOW.mono, is: 'Failed', error: 'not read' }]])
 
 /**
  * Every node has pulled the image and the dry runs have passed: only gates can prevent a claim. Not
@@ -351,7 +351,7 @@ export function pulledAndTried(
       'dryRun',
       known.map((view) => [
         `${view.key}/${hashOf(view)}/${view.plan.metadata.generation}`,
-        { at, ok: true, value: true },
+        { at, is: 'Ok', value: true },
       ]),
     ),
   }
@@ -376,7 +376,7 @@ export function aWorld(
     confirmed: new Set(),
     ...more,
     answers: new Map([
-      ...answers('budgets', [['all', { at: (more.now ?? NOW).mono, ok: true, value: [] }]]),
+      ...answers('budgets', [['all', { at: (more.now ?? NOW).mono, is: 'Ok', value: [] }]]),
       ...NO_BASELINE,
       ...(more.answers ?? []),
     ]),
@@ -414,13 +414,13 @@ export function staticPodsOf({
 }
 
 /** All actions of a kind, in all steps. */
-export function actions<K extends Decision['steps'][number]['actions'][number]['do']>(
+export function actions<K extends Decision['steps'][number]['actions'][number]['is']>(
   decision: Decision,
   kind: K,
 ) {
   return decision.steps
     .flatMap((step) => step.actions)
-    .filter((action): action is Extract<typeof action, { do: K }> => action.do === kind)
+    .filter((action): action is Extract<typeof action, { is: K }> => action.is === kind)
 }
 
 export const holdsOn = (decision: Decision, plan: string, node: string) =>
@@ -445,7 +445,7 @@ export function aReadyWorld(
     'drain',
     nodes.map(({ name }) => [
       name,
-      { at: NOW.mono, ok: true, value: { pods: [], daemonSets: new Set<string>() } },
+      { at: NOW.mono, is: 'Ok', value: { pods: [], daemonSets: new Set<string>() } },
     ]),
   )
   return aWorld({

@@ -43,7 +43,7 @@ export function planWith(
 
 export function decode(raw: Json): Plan {
   const decoded = decodePlan(raw)
-  if (!decoded.ok) throw new Error(decoded.error)
+  if (decoded.is === 'Failed') throw new Error(decoded.error)
   return decoded.plan
 }
 

@@ -12,13 +12,13 @@ test('a file that exists is kept, and the new one gets a number', async () => {
 
   const results = [await saveNewFile(stem, '.sh', 'one'), await saveNewFile(stem, '.sh', 'two')]
 
-  expect(results).toEqual(paths.map((path) => ({ state: 'Saved', path })))
+  expect(results).toEqual(paths.map((path) => ({ is: 'Saved', path })))
   expect(paths.map((path) => readFileSync(path, 'utf8'))).toEqual(['one', 'two'])
 })
 
 test('a file that cannot be written is reported with the cause', async () => {
   expect(await saveNewFile(`${folderWith({})}/missing/setup`, '.sh', '')).toEqual({
-    state: 'Failed',
+    is: 'Failed',
     message: expect.stringContaining('ENOENT'),
   })
 })
@@ -29,8 +29,8 @@ test('the hundredth name is the last one', async () => {
   const stem = `${folder}/setup`
 
   expect([await saveNewFile(stem, '.sh', 'one'), await saveNewFile(stem, '.sh', 'two')]).toEqual([
-    { state: 'Saved', path: `${stem}-100.sh` },
-    { state: 'Failed', message: `100 files named ${stem}*.sh exist` },
+    { is: 'Saved', path: `${stem}-100.sh` },
+    { is: 'Failed', message: `100 files named ${stem}*.sh exist` },
   ])
   expect(readdirSync(folder)).toHaveLength(100)
 })
@@ -51,7 +51,7 @@ test('a write that fails halfway leaves no part of the text, and keeps the earli
   })
 
   expect(JSON.parse(printed)).toEqual({
-    state: 'Failed',
+    is: 'Failed',
     message: expect.stringContaining('EFBIG'),
   })
   expect(readdirSync(folder)).toEqual(['setup.sh'])

@@ -48,7 +48,7 @@ describe('a Job that Drover made', () => {
   const role = (value: string) => ({ 'upgrade.cattle.io/node': 'a', 'drover.io/role': value })
   const done = (job: Partial<JobView>, more: Parameters<typeof aWorld>[0] = {}) =>
     actionsFor({ jobs: [aJob('job', 'a', { attempt: 'uid-p/1/', ...job })], ...more }).map(
-      (action) => action.do,
+      (action) => action.is,
     )
 
   test.each<[string, Partial<JobView>, readonly string[]]>([
@@ -90,7 +90,7 @@ describe('a Job that Drover made', () => {
   test('that was never started is removed only as it is now: its node may be about to start it', () => {
     const removed = (job: Partial<JobView>) =>
       actionsFor({ jobs: [aJob('job', 'a', { attempt: 'uid-p/1/', ...job })] })[0]
-    expect(removed({ parallelism: 0 })).toMatchObject({ do: 'deleteJob', resourceVersion: '1' })
+    expect(removed({ parallelism: 0 })).toMatchObject({ is: 'deleteJob', resourceVersion: '1' })
     expect(removed({ createdAt: -1 })).not.toHaveProperty('resourceVersion')
   })
 
@@ -129,7 +129,7 @@ describe('a Job that Drover made', () => {
     )
     const removed = (record: Partial<NodeRecord>) =>
       actionsFor({ jobs, nodes: [aNode('a', { record: aRecord('a', record) })] }).flatMap(
-        (action) => (action.do === 'deleteJob' ? [action.job.name] : []),
+        (action) => (action.is === 'deleteJob' ? [action.job.name] : []),
       )
     const [apply = '', prepare = ''] = jobs.map(({ name }) => name)
     expect(removed({})).toEqual([apply, prepare])
@@ -140,7 +140,7 @@ describe('a Job that Drover made', () => {
 
 test('pods that pull an image for nobody are removed, and no others', () => {
   const removed = (more: Partial<PodView>) =>
-    actionsFor({ pods: [aPulled('pull', 'a', more)] }).map((action) => action.do)
+    actionsFor({ pods: [aPulled('pull', 'a', more)] }).map((action) => action.is)
   expect(removed({})).toEqual(['deletePod'])
   expect(tidied({ pods: [aPulled('pull', 'a')] }, ['pull']).steps).toEqual([])
   expect([
@@ -163,7 +163,7 @@ describe('on a node that nobody works on', () => {
       nodes: [aNode('a', { ...node, record: aRecord('a', record) })],
       observed: {},
     }).flatMap((action) =>
-      action.do === 'patchNode'
+      action.is === 'patchNode'
         ? [{ record: action.record, unschedulable: action.unschedulable }]
         : [],
     )
@@ -220,11 +220,11 @@ describe('on a node that nobody works on', () => {
   test('a request to a hook goes with the record, and with the slot of a node that has failed', () => {
     const hook = { request: 'x', acks: [] }
     expect(actionsFor({ nodes: [aNode('a', { hook })] })).toMatchObject([
-      { do: 'patchNode', hook: null },
+      { is: 'patchNode', hook: null },
     ])
     const nodes = [aNode('a', { hook, record: aRecord('a', { past: { [P]: aFailure(plan) } }) })]
     expect(actionsFor({ nodes })).toMatchObject([
-      { do: 'patchNode', hook: null, record: { past: { [P]: {} } } },
+      { is: 'patchNode', hook: null, record: { past: { [P]: {} } } },
     ])
     expect(actionsFor({ nodes, plans: [aPlan('p', {}, { status: { applying: ['a'] } })] })).toEqual(
       [],

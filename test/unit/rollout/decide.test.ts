@@ -113,7 +113,7 @@ describe('before the first claim', () => {
     const view = aPlan('p')
     const refused = {
       at: NOW.mono,
-      ok: false,
+      is: 'Failed',
       error: 'violates PodSecurity "restricted"',
       refused: true,
     } as const
@@ -148,7 +148,7 @@ test('nodes that cannot be drained do not keep another one waiting, wherever it 
       ({ name }) =>
         [
           name,
-          { at: NOW.mono, ok: true, value: { pods: [bare], daemonSets: new Set<string>() } },
+          { at: NOW.mono, is: 'Ok', value: { pods: [bare], daemonSets: new Set<string>() } },
         ] as const,
     )
     const decision = decide(
@@ -172,7 +172,7 @@ test('a claim is given back at once when the pods of the node turn out to forbid
     spec: { containers: [] },
   }
   const seen = answers('drain', [
-    ['a', { at: NOW.mono, ok: true, value: { pods: [bare], daemonSets: new Set() } }],
+    ['a', { at: NOW.mono, is: 'Ok', value: { pods: [bare], daemonSets: new Set() } }],
   ])
   const reading = decide(ready(view, { nodes: [aNode('a'), elsewhere], confirmed }))
   expect(holdsOn(reading, PLAN, 'a')).toEqual(['Draining'])
@@ -251,7 +251,7 @@ describe('two nodes whose names begin alike, so that their Jobs have the same na
       spec: { containers: [] },
     }
     const drain = answers('drain', [
-      [two, { at: NOW.mono, ok: true, value: { pods: [web], daemonSets: new Set() } }],
+      [two, { at: NOW.mono, is: 'Ok', value: { pods: [web], daemonSets: new Set() } }],
     ])
     const since = new Map([
       [
@@ -442,7 +442,7 @@ describe('claims', () => {
     ],
     [
       'an unreadable record',
-      aNode('a', { record: { ok: false, error: 'not JSON' } }),
+      aNode('a', { record: { is: 'Failed', error: 'not JSON' } }),
       'RecordUnreadable',
     ],
   ])('are not made, and the reason is reported: %s', (_what, node, reason) => {
@@ -708,9 +708,9 @@ describe('the state of the node decides', () => {
     test('RolledBack fails the node at once, after its Job is suspended', () => {
       const decision = verdict([endedWith('one', 'RolledBack')])
       const step = decision.steps.find(({ actions }) =>
-        actions.some((action) => action.do === 'patchNode'),
+        actions.some((action) => action.is === 'patchNode'),
       )
-      expect(step?.actions.map((action) => action.do)).toEqual([
+      expect(step?.actions.map((action) => action.is)).toEqual([
         'suspendJob',
         'patchNode',
         'event',

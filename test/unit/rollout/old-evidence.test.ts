@@ -56,7 +56,7 @@ const asked = (decision: Decision) =>
   decision.questions.filter((question) => question.kind === 'gate')
 const claims = (decision: Decision) =>
   actions(decision, 'writeStatus').flatMap(({ confirm }) => confirm)
-const unmet: GateSeen = { kind: 'verdict', met: false, message: 'no' }
+const unmet: GateSeen = { is: 'verdict', met: false, message: 'no' }
 
 describe('PlanStart', () => {
   test('is asked for a new hash although a node that failed at the old one still stands in status.applying', () => {
@@ -127,11 +127,11 @@ test('WaveEnd with onTimeout Fail and webhooks: the failure is written once, and
       timers: since,
     })
     for (const question of asked(decision))
-      answers.set(questionKey(question), { at: now.mono + 10_000, ok: true, value: unmet })
+      answers.set(questionKey(question), { at: now.mono + 10_000, is: 'Ok', value: unmet })
     since = new Map([...decision.timers].map((fact) => [fact, since.get(fact) ?? now]))
     now = { wall: now.wall + 10_000, mono: now.mono + 10_000 }
     const [write] = actions(decision, 'annotatePlan')
-    if (write !== undefined) view = { ...view, state: { ok: true, value: write.state } }
+    if (write !== undefined) view = { ...view, state: { is: 'Ok', value: write.state } }
     seen.push([
       write?.state.gate?.at,
       actions(decision, 'writeStatus').length,
@@ -188,7 +188,7 @@ test('NodeEnd does not count a result from before the node was upgraded', () => 
       ...world.answers,
       [
         questionKey(question!),
-        { at: NOW.mono - 25_000, ok: true, value: { kind: 'verdict', met: true, message: '' } },
+        { at: NOW.mono - 25_000, is: 'Ok', value: { is: 'verdict', met: true, message: '' } },
       ],
     ]),
   })
@@ -257,7 +257,7 @@ test('a dry run of the apply pod from before an edit of the Plan does not count:
   const [asked] = decide(aWorld({ plans: [before], nodes: [aNode('a')], pods })).questions.filter(
     ({ kind }) => kind === 'dryRun',
   )
-  const tried = answers('dryRun', [[asked!.about, { at: NOW.mono, ok: true, value: true }]])
+  const tried = answers('dryRun', [[asked!.about, { at: NOW.mono, is: 'Ok', value: true }]])
   expect(
     claims(decide(aWorld({ plans: [before], nodes: [aNode('a')], pods, answers: tried }))),
   ).toEqual(['a'])
@@ -273,12 +273,12 @@ test('the version that a channel had before the Plan was pinned does not come in
     const plan = aPlan('p', spec)
     const view = {
       ...plan,
-      state: { ok: true as const, value: { v: 1 as const, adopt: [], ...planState } },
+      state: { is: 'Ok' as const, value: { v: 1 as const, adopt: [], ...planState } },
     }
     const given =
       seen === undefined
         ? new Map()
-        : answers('channel', [[url, { at: NOW.mono, ok: true, value: seen }]])
+        : answers('channel', [[url, { at: NOW.mono, is: 'Ok', value: seen }]])
     const decision = decide(
       aWorld({
         plans: [view],
@@ -327,12 +327,12 @@ test('a pause does not use up drain.timeout', () => {
           'a',
           {
             at: now.mono,
-            ok: true,
+            is: 'Ok',
             value: { pods: [aPod('web', 'a')], daemonSets: new Set<string>() },
           },
         ],
       ]),
-      ...answers('budgets', [['all', { at: now.mono, ok: true, value: [aBudget('web')] }]]),
+      ...answers('budgets', [['all', { at: now.mono, is: 'Ok', value: [aBudget('web')] }]]),
     ])
     const decision = decide(
       aWorld({
@@ -409,7 +409,7 @@ test('a drain does not fail at once when no controller ran for longer than drain
           'a',
           {
             at: now.mono,
-            ok: true,
+            is: 'Ok',
             value: { pods: [aPod('web', 'a')], daemonSets: new Set<string>() },
           },
         ],
@@ -696,7 +696,7 @@ test.each([
       const { record, unschedulable = node.unschedulable } = patch
       return {
         ...node,
-        record: { ok: true, record },
+        record: { is: 'Ok', record },
         unschedulable,
         cordonOwner: unschedulable ? 'drover' : undefined,
       } as const

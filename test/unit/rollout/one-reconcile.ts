@@ -45,7 +45,7 @@ export const claimed = (
 })
 
 export const justRead = <Value>(value: Value, ageMs = 0) =>
-  ({ at: NOW.mono - ageMs, ok: true, value }) as const
+  ({ at: NOW.mono - ageMs, is: 'Ok', value }) as const
 
 export interface Setup extends NonNullable<Parameters<typeof aWorld>[0]> {
   /** Comes before `plans`. Every claimed node has one of its slots. */
@@ -81,7 +81,7 @@ function callOnce<Result>(setup: Setup, call: Call<Result>) {
   const plan: KnownPlan = {
     ...view,
     plan: { ...view.plan, status: { ...view.plan.status, applying } },
-    state: { ok: true, value: { v: 1, adopt: [], ...state } },
+    state: { is: 'Ok', value: { v: 1, adopt: [], ...state } },
   }
   const reconcile = createReconcile(
     aWorld({
@@ -102,7 +102,7 @@ function callOnce<Result>(setup: Setup, call: Call<Result>) {
   return {
     result,
     decision,
-    does: decision.steps.flatMap((step) => step.actions.map((action) => action.do)),
+    does: decision.steps.flatMap((step) => step.actions.map((action) => action.is)),
     events: [...new Set(actions(decision, 'event').map(({ reason }) => reason))],
     written: actions(decision, 'patchNode')[0]?.record,
   }

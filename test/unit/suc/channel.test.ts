@@ -21,7 +21,7 @@ const read = (url: string, response: OutsideResponse): string =>
   textOf(interpretAnswer(url, response))
 
 function textOf(result: ReturnType<typeof interpretAnswer>): string {
-  return result.ok ? result.version : `error: ${result.error}`
+  return result.is === 'Ok' ? result.version : `error: ${result.error}`
 }
 
 describe('channelHeaders', () => {
@@ -129,7 +129,7 @@ describe('interpretAnswer', () => {
         fc.string({ unit: fc.constantFrom(...'v1.2.30+-_rke2rk3sabc/%'.split('')) }),
         (text) => {
           const result = interpretAnswer(URL_, redirect(`/x/v1.2.3${text}`))
-          if (result.ok)
+          if (result.is === 'Ok')
             expect(result.version).toMatch(/^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/)
         },
       ),

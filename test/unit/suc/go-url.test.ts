@@ -8,8 +8,8 @@ import { lastElement, parseGoURL, resolvedPath } from '../../../src/suc/go-url.t
  */
 function leadsTo(reference: string, base = 'http://h/v1/ch/stable'): string {
   const [from, to] = [parseGoURL(base), parseGoURL(reference)]
-  if (!from.ok) return from.error
-  return to.ok ? lastElement(resolvedPath(from.url, to.url)) : to.error
+  if (from.is === 'Failed') return from.error
+  return to.is === 'Ok' ? lastElement(resolvedPath(from.url, to.url)) : to.error
 }
 
 describe('the last element of the path to which a Location leads', () => {
@@ -66,16 +66,18 @@ describe('errors of Go', () => {
     ['http://u ser@h/', 'net/url: invalid userinfo'],
   ])('%j: %s', (text, cause) => {
     const parsed = parseGoURL(text)
-    expect(parsed.ok ? undefined : parsed.error.replace(/^parse "[^"]*": /, '')).toBe(cause)
+    expect(parsed.is === 'Ok' ? undefined : parsed.error.replace(/^parse "[^"]*": /, '')).toBe(
+      cause,
+    )
   })
 
   test('a bad fragment is reported with the whole URL, other errors without the fragment', () => {
     expect(parseGoURL('http://h/a#%zz')).toEqual({
-      ok: false,
+      is: 'Failed',
       error: 'parse "http://h/a#%zz": invalid URL escape "%zz"',
     })
     expect(parseGoURL('http://h/%zz#a')).toEqual({
-      ok: false,
+      is: 'Failed',
       error: 'parse "http://h/%zz": invalid URL escape "%zz"',
     })
   })

@@ -34,7 +34,7 @@ const cases = readFileSync(
 
 function decoded(raw: Json): Plan {
   const result = decodePlan(raw)
-  if (!result.ok) throw new Error(result.error)
+  if (result.is === 'Failed') throw new Error(result.error)
   return result.plan
 }
 
@@ -53,12 +53,12 @@ describe("SUC's latestHash", () => {
       })
       if (wanted.decodeError !== undefined) {
         // SUC cannot read such a Plan, nor then any other Plan. Drover hashes it like any other.
-        expect(result).toMatchObject({ ok: true, digestParts: ['60000000000'] })
+        expect(result).toMatchObject({ is: 'Ok', digestParts: ['60000000000'] })
       } else if (wanted.error !== undefined) {
-        expect(result).toEqual({ ok: false, error: wanted.error })
+        expect(result).toEqual({ is: 'Failed', error: wanted.error })
       } else {
         const { hash, digestParts: parts = [], secretHashes = [] } = wanted
-        expect(result).toEqual({ ok: true, hash, digestParts: parts, secretHashes })
+        expect(result).toEqual({ is: 'Ok', hash, digestParts: parts, secretHashes })
       }
     },
   )
@@ -78,7 +78,7 @@ test('a digest path into status.latestVersion sees the version that is being has
   })
   const result = latestHash({ plan, latestVersion: 'new', secrets: new Map() })
   expect(result).toEqual({
-    ok: true,
+    is: 'Ok',
     hash: createHash('sha224').update('newnew').digest('hex'),
     digestParts: ['new'],
     secretHashes: [],
@@ -90,7 +90,9 @@ test('a Plan without its raw JSON gets an error instead of a wrong hash', () => 
     metadata: { name: 'p', annotations: { 'upgrade.cattle.io/digest': 'spec.version' } },
     spec: { upgrade: { image: 'i' }, version: 'v1' },
   })
-  expect(latestHash({ plan, latestVersion: 'v1', secrets: new Map() })).toMatchObject({ ok: false })
+  expect(latestHash({ plan, latestVersion: 'v1', secrets: new Map() })).toMatchObject({
+    is: 'Failed',
+  })
 })
 
 describe('values of digest paths', () => {

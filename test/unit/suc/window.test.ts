@@ -10,13 +10,13 @@ const ALL_DAYS = ['su', 'mo', 'tu', 'we', 'th', 'fr', 'sa']
 
 function windowOf(spec: TimeWindowSpec): Window {
   const result = parseWindow(spec)
-  if (!result.ok) throw new Error(result.error)
+  if (result.is === 'Failed') throw new Error(result.error)
   return result.window
 }
 
 function errorOf(spec: TimeWindowSpec): string | undefined {
   const result = parseWindow(spec)
-  return result.ok ? undefined : result.error
+  return result.is === 'Ok' ? undefined : result.error
 }
 
 const at = (text: string): number => Date.parse(text)
@@ -192,7 +192,7 @@ describe('compared with luxon', () => {
     fc.assert(
       fc.property(instantsNearChanges, ({ zone, ms }) => {
         const loaded = loadZone(zone)
-        expect(loaded.ok && offsetAt(loaded.zone, ms)).toBe(
+        expect(loaded.is === 'Ok' && offsetAt(loaded.zone, ms)).toBe(
           IANAZone.create(zone).offset(ms) * MINUTE,
         )
       }),
@@ -231,7 +231,7 @@ describe('compared with luxon', () => {
         const local = DateTime.fromMillis(ms, { zone })
         fc.pre(local.getPossibleOffsets().length === 1)
         const loaded = loadZone(zone)
-        if (!loaded.ok) throw new Error(loaded.error)
+        if (loaded.is === 'Failed') throw new Error(loaded.error)
         const day = {
           year: local.year,
           month: local.month,
@@ -251,7 +251,7 @@ describe('compared with luxon', () => {
       fc.property(instantsNearChanges, ({ zone, ms }) => {
         const local = DateTime.fromMillis(ms, { zone })
         const loaded = loadZone(zone)
-        if (!loaded.ok) throw new Error(loaded.error)
+        if (loaded.is === 'Failed') throw new Error(loaded.error)
         const day = {
           year: local.year,
           month: local.month,

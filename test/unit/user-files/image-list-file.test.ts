@@ -12,7 +12,7 @@ test.each([
   ['joined files with byte order marks', Buffer.from(`\ufeff${IMAGES.join('\n\ufeff')}`)],
   ['comments and indentation', Buffer.from(`# K3s\n\n  ${IMAGES.join(' # needed\n\t')} \n#x:1`)],
 ])('%s', (_, bytes) => {
-  expect(parseImageListFile(bytes)).toEqual({ ok: true, images: IMAGES })
+  expect(parseImageListFile(bytes)).toEqual({ is: 'Ok', images: IMAGES })
 })
 
 test.each([
@@ -22,7 +22,7 @@ test.each([
   [IMAGES.join(''), 1, 'is not an image with a tag'],
   ['--help:1', 1, 'is not an image with a tag'],
 ])('%j is refused', (text, line, error) => {
-  const expected = { ok: false, line, error: expect.stringContaining(error) }
+  const expected = { is: 'Failed', line, error: expect.stringContaining(error) }
   expect(parseImageListFile(Buffer.from(text))).toEqual(expected)
 })
 

@@ -101,7 +101,7 @@ export function drainNode(draining: Draining, reconcile: Reconcile): DrainProgre
   const timeout = timeoutOf(draining, reconcile)
   const over = timeout !== 'NotReached'
   const listing = listDrainPods(rollout, node, { since, startedAtMs, over }, reconcile)
-  if (!listing.ok) return awaitListing(draining, listing, timeout, reconcile)
+  if (listing.is === 'Failed') return awaitListing(draining, listing, timeout, reconcile)
   if (listing.refused.length > 0) {
     askForPods(node, EVICTION_RETRY_MS, reconcile)
     const why = listing.refused.join('; ')

@@ -46,11 +46,11 @@ export const ANNOTATION_MIRROR_POD = 'kubernetes.io/config.mirror'
 export function filterPods(
   input: DrainInput,
 ):
-  | { readonly ok: true; readonly verdicts: readonly DrainVerdict[] }
-  | { readonly ok: false; readonly error: string } {
+  | { readonly is: 'Ok'; readonly verdicts: readonly DrainVerdict[] }
+  | { readonly is: 'Failed'; readonly error: string } {
   const selected = drainSelector(input.drain)
-  if (!selected.ok) return selected
-  return { ok: true, verdicts: input.pods.map((pod) => verdictFor(pod, selected.selector, input)) }
+  if (selected.is === 'Failed') return selected
+  return { is: 'Ok', verdicts: input.pods.map((pod) => verdictFor(pod, selected.selector, input)) }
 }
 
 /**

@@ -71,7 +71,7 @@ export function keepSuspects(
   if (work.drainEnded === undefined || rollout === undefined) return
   if (requireNotPaused(rollout, reconcile) !== undefined) return
   for (const id of work.drainEnded.suspects)
-    if (tallyOf(id, reconcile)?.replacements.are !== 'NotNeeded') keepDetached(id, reconcile)
+    if (tallyOf(id, reconcile)?.replacements.is !== 'NotNeeded') keepDetached(id, reconcile)
 }
 
 function stallFor(wait: EndedWait, { rollout, node }: ClaimedNode, reconcile: Reconcile): void {

@@ -22,7 +22,7 @@ const BUDGETS_MAX_LAG_MS = 60_000
 export type PodListing = ListedPods | UnlistedPods
 
 export interface ListedPods {
-  readonly ok: true
+  readonly is: 'Ok'
   readonly verdicts: readonly RuledVerdict[]
   /** Why the drain is impossible; empty when it is possible. */
   readonly refused: readonly string[]
@@ -36,7 +36,7 @@ export interface ListedPods {
  * set when they could not be read.
  */
 export interface UnlistedPods {
-  readonly ok: false
+  readonly is: 'Failed'
   readonly blocker: Blocker
   readonly failed: boolean
 }
@@ -74,11 +74,11 @@ export function listDrainPods(
   reconcile: Reconcile,
 ): PodListing {
   const read = readPodsAndBudgets(node, drain, reconcile)
-  if (!read.ok) return read
+  if (read.is === 'Failed') return read
   const { pods, daemonSets } = read.view
   // There may be too many budgets to read, or they may be too large. The Eviction API checks them
   // in any case.
-  const budgets = read.budgets.ok ? read.budgets.value : []
+  const budgets = read.budgets.is === 'Ok' ? read.budgets.value : []
   const found = filterPods({
     pods:
       drain === undefined ? pods : withoutReturned(pods, `${rollout.key} ${node.uid}`, reconcile),
@@ -86,20 +86,20 @@ export function listDrainPods(
     daemonSetExists: (namespace, name) => daemonSets.has(`${namespace}/${name}`),
     terminatingMs: (pod) => reconcile.now.mono - terminatingSince(pod, reconcile).mono,
   })
-  if (!found.ok) return { ok: true, verdicts: [], refused: [found.error], budgets }
+  if (found.is === 'Failed') return { is: 'Ok', verdicts: [], refused: [found.error], budgets }
   const clock = drain === undefined ? undefined : { ...drain, nowMs: reconcile.now.wall }
   const verdicts = applyRules(found.verdicts, rollout.rules.drain.rules, clock)
   return {
-    ok: true,
+    is: 'Ok',
     verdicts,
     refused: refusals(verdicts.filter((verdict) => verdict.action !== 'complete')),
     budgets,
-    budgetsUnread: read.budgets.ok ? undefined : read.budgets.error,
+    budgetsUnread: read.budgets.is === 'Ok' ? undefined : read.budgets.error,
   }
 }
 
 interface PodsAndBudgets {
-  readonly ok: true
+  readonly is: 'Ok'
   readonly view: DrainView
   readonly budgets: Answer<'budgets'>
 }
@@ -115,23 +115,23 @@ function readPodsAndBudgets(
   const isStale = pods === undefined || isFromBefore(drain, pods)
   const askAgain = (failure?: Blocker): UnlistedPods => {
     askForPods(node, isStale ? 0 : VIEW_POLL_MS, reconcile)
-    if (failure !== undefined) return { ok: false, failed: true, blocker: failure }
+    if (failure !== undefined) return { is: 'Failed', failed: true, blocker: failure }
     return {
-      ok: false,
+      is: 'Failed',
       failed: false,
       blocker: blocker('Draining', `listing the pods on node ${node.name}`),
     }
   }
-  if (pods?.ok === false) {
+  if (pods?.is === 'Failed') {
     const reason = pods.refused === true ? 'Refused' : 'Draining'
     return askAgain(blocker(reason, `cannot list the pods on node ${node.name}: ${pods.error}`))
   }
   if (isStale || budgets === undefined) return askAgain()
-  if (budgets.ok && budgets.at < pods.at - BUDGETS_MAX_LAG_MS) return askAgain()
+  if (budgets.is === 'Ok' && budgets.at < pods.at - BUDGETS_MAX_LAG_MS) return askAgain()
   // An operator has to grant a missing permission. It must not silently turn the precheck off.
-  if (!budgets.ok && budgets.refused === true)
+  if (budgets.is === 'Failed' && budgets.refused === true)
     return askAgain(blocker('Refused', `cannot read the PodDisruptionBudgets: ${budgets.error}`))
-  return { ok: true, view: pods.value, budgets }
+  return { is: 'Ok', view: pods.value, budgets }
 }
 
 /**
@@ -140,7 +140,7 @@ function readPodsAndBudgets(
  */
 function isFromBefore(drain: ActiveDrain | undefined, pods: Answer<'drain'>): boolean {
   if (drain === undefined) return false
-  const consistentAt = pods.ok ? pods.value.consistentAt : undefined
+  const consistentAt = pods.is === 'Ok' ? pods.value.consistentAt : undefined
   return (consistentAt ?? pods.at) < drain.since
 }
 

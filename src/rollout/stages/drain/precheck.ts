@@ -43,7 +43,7 @@ export function precheckDrain(
   if (rollout.plan.spec.drain === undefined || skipsDrain(rollout, node, reconcile))
     return { drains: 'yes' }
   const listing = listDrainPods(rollout, node, undefined, reconcile)
-  if (!listing.ok) return { drains: 'unknown', blocker: listing.blocker }
+  if (listing.is === 'Failed') return { drains: 'unknown', blocker: listing.blocker }
   const precheck = evaluatePods(rollout, node, listing, slowdown, reconcile)
   askForPods(
     node,
@@ -56,7 +56,7 @@ export function precheckDrain(
 function evaluatePods(
   rollout: Rollout,
   node: NodeView,
-  listing: PodListing & { ok: true },
+  listing: PodListing & { is: 'Ok' },
   slowdown: number | undefined,
   reconcile: Reconcile,
 ): DrainPrecheck {
@@ -96,7 +96,7 @@ function evaluatePods(
 export function isFreedByReplacement(
   pod: DrainPod,
   rollout: Rollout,
-  { budgets }: PodListing & { ok: true },
+  { budgets }: PodListing & { is: 'Ok' },
   reconcile: Reconcile,
 ): boolean {
   const id = rollout.rules.workloads === 'Protect' ? workloadOfPod(pod) : undefined
@@ -154,21 +154,21 @@ function dryRunEvictions(
     name: metadata?.name ?? '',
     uid: metadata?.uid ?? '',
   }))
-  const asked = tried?.ok === true && pods.every(({ uid }) => tried.value.asked.has(uid))
+  const asked = tried?.is === 'Ok' && pods.every(({ uid }) => tried.value.asked.has(uid))
   if (!asked && slowdown !== undefined) return { drains: 'yes' }
   const grace = evictionGraceSeconds(rollout.plan.spec.drain ?? {})
   const details = { pods, ...(grace === undefined ? {} : { graceSeconds: grace }) }
   reconcile.ask(
     'tries',
     node.name,
-    asked || tried?.ok === false ? (slowdown ?? 1) * BLOCKED_MAX_AGE_MS : 0,
+    asked || tried?.is === 'Failed' ? (slowdown ?? 1) * BLOCKED_MAX_AGE_MS : 0,
     details,
   )
   const unknown = (message: string): DrainPrecheck => ({
     drains: 'unknown',
     blocker: blocker('DrainForecastBlocked', message),
   })
-  if (tried?.ok === false)
+  if (tried?.is === 'Failed')
     return unknown(`cannot check the evictions on node ${node.name} with a dry run: ${tried.error}`)
   if (!asked)
     return unknown(`checking with a dry run whether the pods on node ${node.name} can be evicted`)

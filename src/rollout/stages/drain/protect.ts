@@ -201,11 +201,11 @@ function readGroups(
   for (const [id, all] of groupedBy(present, workloadOfPod)) {
     if (id === undefined || isAcceptedWorkload(id, drain.rollout, reconcile)) continue
     const answer = reconcile.ask('workload', id, workloadPollMs(now.mono - drain.since), {})
-    if (answer?.ok !== true || answer.at < drain.since) {
+    if (answer?.is !== 'Ok' || answer.at < drain.since) {
       unread.push({ id, pods: all, isFutile: false })
       continue
     }
-    if (answer.value.state === 'Forbidden')
+    if (answer.value.is === 'Forbidden')
       warnOnce(
         drain,
         'WorkloadNotProtected',

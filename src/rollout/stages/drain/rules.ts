@@ -69,5 +69,5 @@ function applyRule(
 
 export function selectsPod(podSelector: DrainRule['podSelector'], pod: DrainPod): boolean {
   const compiled = compiledSelector(podSelector)
-  return compiled.ok && matchesSelector(compiled.selector, pod.metadata?.labels)
+  return compiled.is === 'Ok' && matchesSelector(compiled.selector, pod.metadata?.labels)
 }

@@ -134,7 +134,7 @@ function sendEviction(pod: DrainPod, drain: DrainSpec, reconcile: Reconcile): vo
   const graceSeconds = evictionGraceSeconds(drain)
   reconcile.step(`pod ${uid}`, [
     {
-      do: drain.disableEviction === true ? 'deletePod' : 'evict',
+      is: drain.disableEviction === true ? 'deletePod' : 'evict',
       pod: { namespace: pod.metadata?.namespace ?? '', name: pod.metadata?.name ?? '', uid },
       ...(graceSeconds === undefined ? {} : { graceSeconds }),
     },

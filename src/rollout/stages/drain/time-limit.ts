@@ -19,7 +19,7 @@ export function drainLimitMs(
   const { timeoutMs, onTimeout } = rules.drain
   if (timeoutMs !== undefined) return timeoutMs === 0 ? undefined : timeoutMs
   const timeout = drainTimeoutMs(plan.spec.drain ?? {})
-  if (!timeout.ok || timeout.ms === undefined) return undefined
+  if (timeout.is === 'Failed' || timeout.ms === undefined) return undefined
   if (onTimeout !== undefined) return timeout.ms
   const allRuns = (job.backoffLimit + 1) * timeout.ms + totalBackoffMs(job.backoffLimit)
   const deadline = (jobDeadlineSeconds(plan, job) ?? Number.POSITIVE_INFINITY) * 1000

@@ -36,7 +36,7 @@ export function requireVolumesDetached(
   }
   if (work.drainedAt === undefined || fresh === undefined)
     return blocker('VolumesAttached', `node ${node.name} is drained; checking for attached volumes`)
-  if (!fresh.ok) {
+  if (fresh.is === 'Failed') {
     const reason = fresh.refused === true ? 'Refused' : 'VolumesAttached'
     return blocker(reason, `cannot list the volumes attached to node ${node.name}: ${fresh.error}`)
   }

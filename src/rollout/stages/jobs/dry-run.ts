@@ -31,7 +31,7 @@ export function dryRunOf(
   // Most edits leave the hash as it is.
   const key = `${rollout.key}/${rollout.hash}/${rollout.plan.metadata.generation}${variant}`
   const seen = reconcile.answer('dryRun', key)
-  const accepted = seen?.ok === true
+  const accepted = seen?.is === 'Ok'
   if (accepted && reconcile.now.mono < seen.at + ACCEPTED_MAX_AGE_MS) return { is: 'accepted' }
   const { metadata, spec } = build()
   const pod: Pod = {

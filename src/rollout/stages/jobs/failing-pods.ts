@@ -67,8 +67,8 @@ export function withPodFailures(running: Blocker, job: RunningJob, reconcile: Re
 }
 
 type JobCause =
-  | { readonly state: 'Reading'; readonly message: string }
-  | { readonly state: 'Read'; readonly cause: string | undefined }
+  | { readonly is: 'Reading'; readonly message: string }
+  | { readonly is: 'Read'; readonly cause: string | undefined }
 
 /** Why a Job has failed. Its own condition says only that it has run out of attempts or time. */
 export function causeOfFailedJob(
@@ -76,7 +76,7 @@ export function causeOfFailedJob(
   { node, pods }: Pick<RunningJob, 'node' | 'pods'>,
   reconcile: Reconcile,
 ): JobCause {
-  const read = (cause: string | undefined): JobCause => ({ state: 'Read', cause })
+  const read = (cause: string | undefined): JobCause => ({ is: 'Read', cause })
   const last = failedPods(pods).at(-1)
   const note = diskPressureNote(node)
   if (last === undefined)
@@ -86,8 +86,7 @@ export function causeOfFailedJob(
   if (last.removal !== undefined) return read(`${removalText(last)}${note}`)
   if (last.payloadResult !== undefined) return read(last.payloadResult.message)
   const error = node.ready === 'True' ? errorOf(last, reconcile) : ''
-  if (error === undefined)
-    return { state: 'Reading', message: `reading the log of pod ${last.name}` }
+  if (error === undefined) return { is: 'Reading', message: `reading the log of pod ${last.name}` }
   const exit = `its pod failed ${exitText(last)}`
   return read(error === '' ? exit : `${error} (${exit})`)
 }
@@ -140,6 +139,6 @@ function errorOf(pod: PodView, reconcile: Reconcile): string | undefined {
   if (exit.message !== '') return exit.message
   const log = reconcile.ask('log', uid, Number.POSITIVE_INFINITY, { namespace, pod: name })
   if (log === undefined) return undefined
-  if (log.ok) return lastErrorOf(log.value)
+  if (log.is === 'Ok') return lastErrorOf(log.value)
   return log.refused === true ? `its log cannot be read: ${log.error}` : ''
 }

@@ -39,8 +39,8 @@ function children(value: Json | undefined, place: Place): readonly Step[] | unde
   }
   if (!isArray(value)) return undefined
   const { list } = place
-  if (list.kind === 'atomic') return undefined
-  if (list.kind === 'set')
+  if (list.is === 'atomic') return undefined
+  if (list.is === 'set')
     return value.map((item) => ({
       step: `v:${JSON.stringify(item)}`,
       value: item,

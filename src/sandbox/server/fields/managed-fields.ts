@@ -239,8 +239,8 @@ function mergeApplied(live: Json | undefined, applied: Json, place: Place): Json
   }
   if (!isArray(applied) || !isArray(live)) return applied
   const { list } = place
-  if (list.kind === 'atomic') return applied
-  if (list.kind === 'set')
+  if (list.is === 'atomic') return applied
+  if (list.is === 'set')
     return [...live, ...applied.filter((item) => !live.some((old) => equal(old, item)))]
   const byKey = new Map(applied.map((item) => [keyOfItem(item, list.keys), item]))
   const kept = live.map((item) => {
@@ -277,9 +277,9 @@ function prune(value: Json, set: FieldSet, place: Place): Json {
   }
   if (!isArray(value)) return value
   const { list } = place
-  if (list.kind === 'set')
+  if (list.is === 'set')
     return value.filter((item) => set[`v:${JSON.stringify(item)}`] === undefined)
-  if (list.kind !== 'map') return value
+  if (list.is !== 'map') return value
   return value.flatMap((item) => {
     const inner = set[`k:${keyOfItem(item, list.keys) ?? ''}`]
     if (inner === undefined) return [item]

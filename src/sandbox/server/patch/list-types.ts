@@ -4,9 +4,9 @@ import type { Resource } from '../types.ts'
 
 /** How a list merges: as one value, as a set of scalars, or item by item, matched by these keys. */
 export type ListType =
-  | { readonly kind: 'atomic' }
-  | { readonly kind: 'set' }
-  | { readonly kind: 'map'; readonly keys: readonly string[] }
+  | { readonly is: 'atomic' }
+  | { readonly is: 'set' }
+  | { readonly is: 'map'; readonly keys: readonly string[] }
 
 /** How the value at a path of an object merges. `child` and `item` lead to the values in it. */
 export interface Place {
@@ -22,9 +22,9 @@ export interface Place {
   readonly member: boolean
 }
 
-const atomicList: ListType = { kind: 'atomic' }
-const setList: ListType = { kind: 'set' }
-const byKeys = (...keys: readonly string[]): ListType => ({ kind: 'map', keys })
+const atomicList: ListType = { is: 'atomic' }
+const setList: ListType = { is: 'set' }
+const byKeys = (...keys: readonly string[]): ListType => ({ is: 'map', keys })
 
 /**
  * Lists of the built-in types, by field name. In the real schema, each of them has the same type

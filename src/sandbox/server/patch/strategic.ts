@@ -45,7 +45,7 @@ export function strategicMerge(target: Json | undefined, patch: Json, place: Pla
 }
 
 function mergeKeyOf(place: Place): string | undefined {
-  return place.list.kind === 'map' ? place.list.keys[0] : undefined
+  return place.list.is === 'map' ? place.list.keys[0] : undefined
 }
 
 function mergeList(
@@ -55,7 +55,7 @@ function mergeList(
   wanted: Json | undefined,
 ): Json {
   const live = isArray(current) ? current : []
-  if (place.list.kind === 'set')
+  if (place.list.is === 'set')
     return reorder(
       [...live, ...patch.filter((item) => !live.some((old) => equal(old, item)))],
       wanted,

@@ -33,7 +33,7 @@ function modelWith(destinations: readonly string[]) {
   function podsLater(): string[] {
     clock.advance(clock.now.mono + 1000)
     const view = views.viewOf('Deployment/default/web')
-    if (view.state !== 'Present') return []
+    if (view.is !== 'Present') return []
     return view.pods.map((pod) =>
       `${pod.node} ${pod.isDetached ? 'Detached' : pod.condition.is}`.trim(),
     )

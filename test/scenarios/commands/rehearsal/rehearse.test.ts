@@ -275,7 +275,7 @@ test("a release's age goes by the API server's clock, and the result by this mac
       now: { ...NOW, skew: 3 * DAY },
       plans: [aPlan('p', { version: '', channel: url })],
       policies: [aPolicy({ release: { minAge: '168h', soak: '24h' } })],
-      answers: new Map(answers('channel', [[url, { at: 0, ok: true, value: 'v1.33.4-rke2r1' }]])),
+      answers: new Map(answers('channel', [[url, { at: 0, is: 'Ok', value: 'v1.33.4-rke2r1' }]])),
     }),
   )
 
@@ -300,7 +300,7 @@ test('a rollout that a degraded cluster has stopped continues only if the fault 
       snapshotOf({
         plans: [aPlan('p', {}, { annotations })],
         policies: [aPolicy({ health: { onDegraded: 'Stop' } })],
-        answers: new Map(answers('addOns', [['', { at: NOW.mono, ok: true, value: { faults } }]])),
+        answers: new Map(answers('addOns', [['', { at: NOW.mono, is: 'Ok', value: { faults } }]])),
       }),
     )
     return left.map(({ why }) => why?.reason)

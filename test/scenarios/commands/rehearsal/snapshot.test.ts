@@ -81,7 +81,7 @@ test('knows the Secrets of a Plan that changes while it is read', async () => {
   )
 
   expect(edited).toBe(200)
-  expect(seen.answers.get('secret settings')).toMatchObject({ ok: true })
+  expect(seen.answers.get('secret settings')).toMatchObject({ is: 'Ok' })
 })
 
 test('a pod that is shutting down, and a finalizer on a running pod, do not block the rehearsed drain', async () => {

@@ -34,7 +34,7 @@ function expectBackAt(cluster: Cluster, version: string): void {
 function failureOn(cluster: Cluster, name: string) {
   const { annotations, uid } = cluster.sandbox.server.peek('nodes', name)?.metadata ?? {}
   const parsed = parseRecord(annotations?.['drover.io/node-upgrade'], uid ?? '')
-  return Object.values((parsed?.ok === true && parsed.record.past) || {})[0]
+  return Object.values((parsed?.is === 'Ok' && parsed.record.past) || {})[0]
 }
 
 /** Runs the command, and returns the most servers that were down at once. */

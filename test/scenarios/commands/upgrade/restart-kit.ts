@@ -21,7 +21,7 @@ export const restarts = ({ sandbox }: Cluster, since = 0): string[] =>
 
 export function recordsOf(cluster: Cluster) {
   const parsed = storedHistoryOf(planView(stored(cluster, PLAN))!.plan!)
-  return parsed.ok ? parsed.history.rollouts : []
+  return parsed.is === 'Ok' ? parsed.history.rollouts : []
 }
 
 export const annotate = (cluster: Cluster, name: string, value: string | null | undefined) =>

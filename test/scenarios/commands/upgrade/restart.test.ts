@@ -124,7 +124,7 @@ test('a dry run and a refusal write nothing, and the selector of the Plan matche
   expect(validateObjects(JSON.parse(out).items[0])).toEqual([])
   const compiled = compileLabelSelector(JSON.parse(out).items[0].spec.nodeSelector)
   for (const labels of [{}, { 'drover.io/restart': 'true' }])
-    expect(!compiled.ok || matchesSelector(compiled.selector, labels)).toBe(false)
+    expect(compiled.is === 'Failed' || matchesSelector(compiled.selector, labels)).toBe(false)
 })
 
 describe('after a server has not started', () => {

@@ -23,7 +23,8 @@ const setUp = () => {
       (async () => {
         const object = { metadata: { name, namespace: 'default' }, data: { colour } }
         const answer = await writer.create<ConfigMap>(CONFIG_MAPS, object)
-        if (!answer.ok) await writer.patch(CONFIG_MAPS, 'default', name, { data: { colour } })
+        if (answer.is === 'Failed')
+          await writer.patch(CONFIG_MAPS, 'default', name, { data: { colour } })
       })(),
     )
   // Every namespace also has a ConfigMap that the cluster creates.
@@ -81,7 +82,7 @@ describe('watchCache', () => {
     const second = await it.sandbox.finish(
       it.writer.patch<ConfigMap>(CONFIG_MAPS, 'default', 'a', { data: { colour: 'blue' } }),
     )
-    if (second.ok) it.cache.learn(second.object)
+    if (second.is === 'Ok') it.cache.learn(second.object)
     expect(it.shown()).toEqual(['a=blue'])
     const seen: string[] = []
     it.cache.onChange(() => seen.push(it.shown().join()))
@@ -89,7 +90,7 @@ describe('watchCache', () => {
     expect(seen).not.toContain('a=red')
     await it.sandbox.finish(it.writer.delete(CONFIG_MAPS, 'default', 'a'))
     await it.sandbox.run(() => it.cache.size === 0, 20_000)
-    if (first.ok) it.cache.learn(first.object)
+    if (first.is === 'Ok') it.cache.learn(first.object)
     expect(it.shown()).toEqual([])
     it.end()
   })

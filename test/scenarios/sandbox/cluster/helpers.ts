@@ -102,7 +102,7 @@ export function newJob(
 
 export async function createJob({ sandbox, client }: Bench, job: Job): Promise<Stored<Job>> {
   const answer = await sandbox.finish(client.create<Job>(JOBS, job))
-  if (!answer.ok) throw new Error(answer.message)
+  if (answer.is === 'Failed') throw new Error(answer.message)
   return answer.object
 }
 
@@ -114,7 +114,7 @@ export async function createPod(
   const answer = await sandbox.finish(
     client.create<Pod>(PODS, { metadata: { name, namespace: 'default' }, spec }),
   )
-  if (!answer.ok) throw new Error(answer.message)
+  if (answer.is === 'Failed') throw new Error(answer.message)
   return answer.object
 }
 

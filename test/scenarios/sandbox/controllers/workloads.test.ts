@@ -60,11 +60,11 @@ describe('disruption budgets', () => {
       workloads: [{ name: 'web', replicas: 3, maxUnavailable: 1, readyAfterMs: 10_000 }],
     })
     const [first, second] = podsOf(it.sandbox)
-    expect(await evict(it, first?.metadata.name ?? '')).toMatchObject({ ok: true })
+    expect(await evict(it, first?.metadata.name ?? '')).toMatchObject({ is: 'Ok' })
     expect(budget(it, 'web')?.['disruptionsAllowed']).toBe(0)
     // The client retries for about 20 s. The replacement is ready by then.
     const at = it.sandbox.clock.mono()
-    expect(await evict(it, second?.metadata.name ?? '')).toMatchObject({ ok: true })
+    expect(await evict(it, second?.metadata.name ?? '')).toMatchObject({ is: 'Ok' })
     expect(it.sandbox.clock.mono() - at).toBeGreaterThan(9000)
     const refused = it.sandbox.history.filter(
       ({ ref, status }) => ref.subresource === 'eviction' && status === 429,
@@ -200,7 +200,7 @@ describe('cleaning up', () => {
       ...job,
       metadata: {
         ...job.metadata,
-        ownerReferences: ownedBy(made.ok ? made.object.metadata.uid : ''),
+        ownerReferences: ownedBy(made.is === 'Ok' ? made.object.metadata.uid : ''),
       },
     })
     await createJob(it, {

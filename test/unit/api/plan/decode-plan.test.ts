@@ -22,13 +22,13 @@ const withSpec = (spec: JsonObject): JsonObject => ({
 
 function decoded(raw: Json): Plan {
   const result = decodePlan(raw)
-  if (!result.ok) throw new Error(result.error)
+  if (result.is === 'Failed') throw new Error(result.error)
   return result.plan
 }
 
 function faultOf(raw: Json): string {
   const result = decodePlan(raw)
-  if (result.ok) throw new Error('read')
+  if (result.is === 'Ok') throw new Error('read')
   return result.error
 }
 
@@ -213,7 +213,7 @@ describe('an error names its field', () => {
     [{ nodeSelector: [] }, 'spec.nodeSelector: must be an object, got a list'],
   ])('%p', (spec, error) => {
     expect(decodePlan(withSpec(spec as unknown as JsonObject))).toEqual({
-      ok: false,
+      is: 'Failed',
       name: 'server-plan',
       namespace: 'system-upgrade',
       error,
@@ -234,7 +234,7 @@ describe('an error names its field', () => {
 
   test('has no field name if the Plan is not an object', () => {
     for (const raw of [null, 5, 'x', [], {}])
-      expect(decodePlan(raw)).toMatchObject({ ok: false, name: '', namespace: '' })
+      expect(decodePlan(raw)).toMatchObject({ is: 'Failed', name: '', namespace: '' })
   })
 })
 
@@ -242,7 +242,7 @@ describe('for any input', () => {
   const json = fc.jsonValue().map((value) => value as Json)
 
   test('decoding does not throw', () => {
-    fc.assert(fc.property(json, (raw) => typeof decodePlan(raw).ok === 'boolean'))
+    fc.assert(fc.property(json, (raw) => ['Ok', 'Failed'].includes(decodePlan(raw).is)))
     fc.assert(
       fc.property(
         fc.constantFrom(
@@ -253,7 +253,7 @@ describe('for any input', () => {
         json,
         (field, value) => {
           const result = decodePlan(withSpec({ [field]: value }))
-          if (!result.ok) expect(result.error).toContain(`spec.${field}`)
+          if (result.is === 'Failed') expect(result.error).toContain(`spec.${field}`)
         },
       ),
     )

@@ -18,7 +18,7 @@ test.each([
 ])('%s is valid in flags, policies and settings', (text, ms) => {
   expect(durationOf('timeout', text)).toBe(ms)
   expect(timeoutIn(lineOf('upgrade', ['--timeout', text]))).toBe(ms)
-  expect(readDuration(text)).toEqual({ ok: true, value: ms })
+  expect(readDuration(text)).toEqual({ is: 'Ok', value: ms })
   expect(text).toMatch(new RegExp(DURATION))
   expect(text).not.toMatch(new RegExp(GO_DURATION))
   expect(settingsWith({ DROVER_STALLED_AFTER: text }).stalledAfterMs).toBe(ms)

@@ -16,7 +16,7 @@ const PEM = '-----BEGIN CERTIFICATE-----\nMIIB\n-----END CERTIFICATE-----'
 function read(spec: object): PolicySpec | string {
   const view = decodePolicy({ metadata, spec } as never)
   if (view === undefined) return 'no policy'
-  return view.ok ? view.policy.spec : view.error
+  return view.is === 'Ok' ? view.policy.spec : view.error
 }
 const gateOf = (gate: object) => {
   const spec = read({ gates: [{ name: 'g', at: ['NodeStart'], ...gate }] })
@@ -28,14 +28,14 @@ test('a gate has the documented defaults', () => {
     name: 'g',
     at: ['NodeStart'],
     check: {
-      kind: 'object',
+      is: 'object',
       of: 'ConfigMap',
       apiVersion: 'v1',
       namespace: 'n',
       name: 'c',
       expect: [
         {
-          kind: 'path',
+          is: 'path',
           path: { text: '.status.phase', steps: [{ field: 'status' }, { field: 'phase' }] },
           operator: 'eq',
           values: ['Ready'],
@@ -46,9 +46,9 @@ test('a gate has the documented defaults', () => {
     onTimeout: 'Pause',
   })
   expect(gateOf({ prometheus })).toMatchObject({
-    check: { kind: 'prometheus', emptyIs: 'Hold', query: 'up' },
+    check: { is: 'prometheus', emptyIs: 'Hold', query: 'up' },
   })
-  expect(gateOf({ podsAbsent })).toMatchObject({ check: { kind: 'podsAbsent', onNode: false } })
+  expect(gateOf({ podsAbsent })).toMatchObject({ check: { is: 'podsAbsent', onNode: false } })
 })
 
 test('every field of a gate is decoded', () => {
@@ -63,7 +63,7 @@ test('every field of a gate is decoded', () => {
     name: 'g',
     at: ['NodeStart'],
     check: {
-      kind: 'podsAbsent',
+      is: 'podsAbsent',
       namespace: 'x',
       selector: { matchLabels: { a: 'b' } },
       onNode: true,
@@ -96,7 +96,7 @@ test('every field of a gate is decoded', () => {
     check: {
       selector: {},
       expect: [
-        { kind: 'condition', type: 'Ready', status: 'True' },
+        { is: 'condition', type: 'Ready', status: 'True' },
         { operator: 'in', values: ['a', '3'] },
         { operator: 'absent', values: [] },
       ],

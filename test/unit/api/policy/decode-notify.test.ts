@@ -12,7 +12,7 @@ function read(notify: unknown) {
     metadata: { name: 'told', namespace: 'system-upgrade' },
     spec: { planNames: ['p'], notify },
   } as never)
-  return view?.ok === true ? view.policy.spec.notify : view?.error
+  return view?.is === 'Ok' ? view.policy.spec.notify : view?.error
 }
 
 describe('notify is decoded', () => {
@@ -27,9 +27,9 @@ describe('notify is decoded', () => {
       { secretRef, events: null },
     ]
     expect(read(webhooks)).toEqual([
-      { to: { kind: 'url', url }, format, events: ALL },
-      { to: { kind: 'url', url: 'http://in-cluster.example:8080/' }, format, events: ALL },
-      { to: { kind: 'secret', ...secretRef }, format, events: ALL },
+      { to: { is: 'url', url }, format, events: ALL },
+      { to: { is: 'url', url: 'http://in-cluster.example:8080/' }, format, events: ALL },
+      { to: { is: 'secret', ...secretRef }, format, events: ALL },
     ])
   })
 
@@ -39,7 +39,7 @@ describe('notify is decoded', () => {
 
   test('events are sorted and unique', () => {
     expect(read([{ url, events: ['RolloutComplete', 'NodeFailed', 'NodeFailed'] }])).toEqual([
-      { to: { kind: 'url', url }, format, events: ['NodeFailed', 'RolloutComplete'] },
+      { to: { is: 'url', url }, format, events: ['NodeFailed', 'RolloutComplete'] },
     ])
   })
 })

@@ -6,13 +6,13 @@ const metadata = { name: 'careful', namespace: 'system-upgrade', uid: 'u', gener
 
 function specOf(spec: object): PolicySpec {
   const view = decodePolicy({ metadata, spec } as never)
-  if (view?.ok !== true) throw new Error(view?.error ?? 'no policy')
+  if (view?.is !== 'Ok') throw new Error(view?.error ?? 'no policy')
   return view.policy.spec
 }
 
 function errorOf(spec: object): string {
   const view = decodePolicy({ metadata, spec } as never)
-  return view === undefined ? 'no policy' : view.ok ? 'accepted' : view.error
+  return view === undefined ? 'no policy' : view.is === 'Ok' ? 'accepted' : view.error
 }
 
 test('an empty policy has only defaults', () => {
@@ -30,7 +30,7 @@ test('an empty policy has only defaults', () => {
     failure: {
       retries: 0,
       backoff: { baseMs: 300_000, capMs: 86_400_000 },
-      maxFailures: { kind: 'count', count: 1 },
+      maxFailures: { is: 'count', count: 1 },
       uncordonOnFailure: 'IfUnchanged',
     },
     drain: {
@@ -38,7 +38,7 @@ test('an empty policy has only defaults', () => {
       freedByOperator: [],
       volumeDetachMs: 0,
       rules: [],
-      maxBlockedNodes: { kind: 'count', count: 1 },
+      maxBlockedNodes: { is: 'count', count: 1 },
     },
     etcdSnapshot: { maxAgeMs: 86_400_000, policy: 'Off' },
     health: { ignore: [], namespaces: [] },
@@ -49,7 +49,7 @@ test('an empty policy has only defaults', () => {
     managedElsewhere: 'Hold',
     notify: [],
   })
-  expect(decodePolicy({ metadata })).toMatchObject({ ok: true, policy: { metadata } })
+  expect(decodePolicy({ metadata })).toMatchObject({ is: 'Ok', policy: { metadata } })
 })
 
 test('every field is decoded', () => {
@@ -104,11 +104,11 @@ test('every field is decoded', () => {
     planSelector: { matchLabels: { 'rancher-managed': 'true' } },
     paused: true,
     budget: {
-      maxUnavailable: { kind: 'percent', percent: 10 },
+      maxUnavailable: { is: 'percent', percent: 10 },
       spread: [
         {
           topologyKey: 'topology.kubernetes.io/zone',
-          maxUnavailable: { kind: 'count', count: 1 },
+          maxUnavailable: { is: 'count', count: 1 },
           domains: 'Sequential',
         },
       ],
@@ -134,8 +134,8 @@ test('every field is decoded', () => {
     waves: [
       {
         name: 'canary',
-        size: { kind: 'count', count: 1 },
-        maxUnavailable: { kind: 'percent', percent: 50 },
+        size: { is: 'count', count: 1 },
+        maxUnavailable: { is: 'percent', percent: 50 },
         soakMs: 1_800_000,
         approval: 'Manual',
       },
@@ -144,7 +144,7 @@ test('every field is decoded', () => {
     failure: {
       retries: 2,
       backoff: { baseMs: 60_000, capMs: 3_600_000 },
-      maxFailures: { kind: 'percent', percent: 5 },
+      maxFailures: { is: 'percent', percent: 5 },
       uncordonOnFailure: 'Never',
     },
     drain: {
@@ -154,7 +154,7 @@ test('every field is decoded', () => {
       rules: [],
       timeoutMs: 1_800_000,
       onTimeout: 'Release',
-      maxBlockedNodes: { kind: 'percent', percent: 10 },
+      maxBlockedNodes: { is: 'percent', percent: 10 },
     },
     etcdSnapshot: { maxAgeMs: 3_600_000, policy: 'Require' },
     // Gates and hooks are read in decode-gates.test.ts.
@@ -172,7 +172,7 @@ test('every field is decoded', () => {
     managedElsewhere: 'Ignore',
     notify: [
       {
-        to: { kind: 'url', url: 'https://hooks.example.com/x' },
+        to: { is: 'url', url: 'https://hooks.example.com/x' },
         format: 'Teams',
         events: ['NodeFailed'],
       },
@@ -270,15 +270,15 @@ describe('an invalid policy is refused by the name of its field', () => {
 
   test('the selection of Plans is kept if it is valid', () => {
     expect(decodePolicy({ metadata, spec: { planNames: ['a'], soak: 'long' } })).toMatchObject({
-      ok: false,
+      is: 'Failed',
       selects: { planNames: ['a'] },
     })
     expect(decodePolicy({ metadata, spec: { planNames: 'a', soak: 'long' } })).toMatchObject({
-      ok: false,
+      is: 'Failed',
       selects: undefined,
     })
     expect(decodePolicy({ metadata, spec: 'nonsense' })).toMatchObject({
-      ok: false,
+      is: 'Failed',
       selects: undefined,
     })
   })

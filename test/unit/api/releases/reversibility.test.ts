@@ -39,7 +39,7 @@ test.each<[string, string, ClusterFacts, string[]]>([
   ).toEqual(expected)
 })
 
-const EXIST = { state: 'Exist', example: 'shop/one' } as const
+const EXIST = { is: 'Exist', example: 'shop/one' } as const
 
 const aCrd = (name: string, stored: string[], more: Partial<InstalledCrd> = {}): InstalledCrd => ({
   name,
@@ -47,7 +47,7 @@ const aCrd = (name: string, stored: string[], more: Partial<InstalledCrd> = {}):
   storage: stored.at(-1)!,
   storedVersions: stored,
   isKept: false,
-  objects: { state: 'None' },
+  objects: { is: 'None' },
   ...more,
 })
 
@@ -97,9 +97,9 @@ describe('a chart that lacks a stored version', () => {
   })
 
   test.each([
-    [{ state: 'None' }, /delete crd/],
+    [{ is: 'None' }, /delete crd/],
     [EXIST, /unmanaged=true/],
-    [{ state: 'Unreadable', why: 'forbidden' }, /unmanaged=true/],
+    [{ is: 'Unreadable', why: 'forbidden' }, /unmanaged=true/],
   ] as const)('has a CRD deleted only if it is empty: %j', (objects, command) => {
     expect(
       reportOf(SNAPSHOTS, 'v1.31.4', 'v1.31.5', storing(['v1alpha1'], { objects })),

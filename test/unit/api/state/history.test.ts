@@ -58,12 +58,12 @@ test('it leaves room for the other annotations', () => {
 
 test('unknown keys are kept, and the history of another Plan is ignored', () => {
   const history = { v: 1, planUID: 'uid', later: 1, rollouts: [{ ...recordWith(0, 1), later: 2 }] }
-  expect(read(JSON.stringify(history))).toEqual({ ok: true, history })
+  expect(read(JSON.stringify(history))).toEqual({ is: 'Ok', history })
   expect(read(JSON.stringify({ ...history, planUID: 'other' }))).toMatchObject({
     history: { rollouts: [] },
   })
 })
 
 test.each(['{', '{"v":2,"planUID":"uid","rollouts":[]}'])('%s cannot be read', (text) => {
-  expect(read(text).ok).toBe(false)
+  expect(read(text).is).toBe('Failed')
 })

@@ -26,7 +26,7 @@ describe.each([
     const parsed = parse(text)
 
     expect(JSON.stringify(parsed).length).toBeLessThan(250)
-    expect(parsed).toEqual({ ok: false, error: expect.stringMatching(error) })
+    expect(parsed).toEqual({ is: 'Failed', error: expect.stringMatching(error) })
   })
 })
 
@@ -48,7 +48,10 @@ test.each<[string, (item: z.ZodString) => z.ZodType, unknown]>([
   let checks = 0
   const item = z.string().refine(() => ++checks < 3)
 
-  expect([parseStoredJson(JSON.stringify(value), schemaOf(item)).ok, checks]).toEqual([false, 3])
+  expect([parseStoredJson(JSON.stringify(value), schemaOf(item)).is === 'Ok', checks]).toEqual([
+    false,
+    3,
+  ])
 })
 
 test.each([
@@ -84,5 +87,5 @@ test.each([
   const text = JSON.stringify(planState)
 
   expect(text.length).toBeGreaterThan(0.9 * MAX_ANNOTATION_BYTES)
-  expect(JSON.stringify(parsePlanState(text))).toBe(JSON.stringify({ ok: true, value: planState }))
+  expect(JSON.stringify(parsePlanState(text))).toBe(JSON.stringify({ is: 'Ok', value: planState }))
 })

@@ -207,7 +207,7 @@ test("Drover's client understands the refusal", async () => {
   expect(withdrawnBy(reply)).toEqual(['v1.33.5-rke2r1', 'v1.33.4-rke2r1'])
   expect(withdrawnBy({ ...reply, status: 404 })).toEqual([])
   expect(interpretAnswer('https://example.com/stable', reply)).toEqual({
-    ok: false,
+    is: 'Failed',
     error: 'unexpected response: 503: the ring has trouble with version v1.33.5+rke2r1',
   })
 })
@@ -249,5 +249,5 @@ test.each<[Served, string]>([
   const { channel } = await ring({ a: on('33.4'), b })
   const reply = channel.answer('GET', '/v1-release/channels/stable', '')
   const answer = interpretAnswer('https://ring/stable', { ...reply, statusLine: '503' })
-  expect(answer).toEqual({ ok: false, error: expect.stringContaining(missing) })
+  expect(answer).toEqual({ is: 'Failed', error: expect.stringContaining(missing) })
 })

@@ -49,7 +49,7 @@ test.each<[string, Replicas, string, string]>([
 ])('%s', (_what, replicas, state, text) => {
   const progress = installProgressOf(replicas)
 
-  expect([progress.state, JSON.stringify(progress)]).toEqual([state, expect.stringContaining(text)])
+  expect([progress.is, JSON.stringify(progress)]).toEqual([state, expect.stringContaining(text)])
 })
 
 test.each<[string, Replicas, string]>([
@@ -58,7 +58,7 @@ test.each<[string, Replicas, string]>([
   ['a Ready pod of an old template', { ...replicasOf(READY), replicaSet: undefined }, 'Starting'],
   ['a paused Deployment', replicasOf(READY, '', { spec: { paused: true } }), 'Blocked'],
 ])('beside SUC: %s', (_what, replicas, state) => {
-  expect(standbyProgressOf(replicas).state).toBe(state)
+  expect(standbyProgressOf(replicas).is).toBe(state)
 })
 
 /** Drover's account may do everything but create Leases. */

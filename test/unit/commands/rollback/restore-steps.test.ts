@@ -83,14 +83,14 @@ test.each([
 })
 
 test('a setup that is saved is named instead of printed', () => {
-  const text = printed({}, { state: 'Saved', path: '/home/setup.sh' })
+  const text = printed({}, { is: 'Saved', path: '/home/setup.sh' })
   expect(text).toContain('\n  /home/setup.sh\n')
   expect(text).not.toContain('END_OF_SCRIPT')
   expect(commandsIn(text)[0]).toBe('server-1, server-2: sh setup.sh')
 })
 
 test('a setup that cannot be saved is printed, after the cause', () => {
-  expect(printed({}, { state: 'Failed', message: 'EROFS' })).toBe(
+  expect(printed({}, { is: 'Failed', message: 'EROFS' })).toBe(
     printed().replace('# ----- Setup', 'Warning: cannot save the setup in a file: EROFS\n$&'),
   )
 })

@@ -47,8 +47,8 @@ test.each([
   ['faulted', false],
 ])("Longhorn's gate passes with a volume that is %s: %s", (robustness, met) => {
   const view = decodePolicy(LONGHORN[0]!)
-  const check = view?.ok === true ? view.policy.spec.gates[0]?.check : undefined
-  if (check?.kind !== 'object') throw new Error('the example has no gate for objects')
+  const check = view?.is === 'Ok' ? view.policy.spec.gates[0]?.check : undefined
+  if (check?.is !== 'object') throw new Error('the example has no gate for objects')
   const volumes = [{ status: { robustness: 'healthy' } }, { status: { robustness } }]
 
   expect(evaluateObjects(check, volumes)).toMatchObject({ met })

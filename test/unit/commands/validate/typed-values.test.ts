@@ -19,7 +19,7 @@ test.each(TYPED)('%s with %s: %s', (kind, spec, fix) => {
 test("the blocker of an invalid Plan adds the form to SUC's message", () => {
   const window = { days: ['sat'], startTime: '22.00', endTime: '23:00' }
   const decoded = decodePlan(plan({ window }) as JsonObject)
-  if (!decoded.ok) throw new Error(decoded.error)
+  if (decoded.is === 'Failed') throw new Error(decoded.error)
   const invalid = validatePlan(decoded.plan, () => true)
   expect(requireValid({ plan: decoded.plan, invalid })?.message).toBe(
     'spec.window is invalid, Invalid time format: 22.00. Use "22:00"',
@@ -50,7 +50,7 @@ test('a schedule that a CronJob accepts is not rewritten', () => {
 test('the controller opens a window on SAT-SUN in europe/berlin on Sunday at 21:00 UTC', () => {
   const window = { start: '0 22 * * SAT-SUN', timeZone: 'europe/berlin', durationMs: 3_600_000 }
   const read = readCalendar([window], [])
-  expect(read.ok && nextOpen(read.calendar, Date.parse('2026-11-22T12:00:00Z'))).toBe(
+  expect(read.is === 'Ok' && nextOpen(read.calendar, Date.parse('2026-11-22T12:00:00Z'))).toBe(
     Date.parse('2026-11-22T21:00:00Z'),
   )
 })

@@ -105,7 +105,7 @@ const claim = (view: PlanView, applying: readonly string[], confirm: readonly st
   about: `plan ${view.key}`,
   actions: [
     {
-      do: 'writeStatus',
+      is: 'writeStatus',
       plan: { namespace: view.namespace, name: view.name, uid: view.uid },
       resourceVersion: view.resourceVersion,
       status: { applying, latestHash: 'h' } as never,
@@ -253,7 +253,7 @@ test.each<[string, ApiError, number]>([
   })
   await perform({
     about: 'n1',
-    actions: [{ do: 'labelNode', node: 'n1', uid: 'u', resourceVersion: '1', labels: {} }],
+    actions: [{ is: 'labelNode', node: 'n1', uid: 'u', resourceVersion: '1', labels: {} }],
   })
   expect(calls.slice(1)).toEqual(
     Array(reads).fill({
@@ -268,7 +268,7 @@ test.each<[string, ApiError, number]>([
 describe('Kubernetes taints a node a moment after its cordon', () => {
   const patch = (node: string, resourceVersion: string, more = {}): Step => ({
     about: node,
-    actions: [{ do: 'patchNode', node, uid: 'u', resourceVersion, record: {} as never, ...more }],
+    actions: [{ is: 'patchNode', node, uid: 'u', resourceVersion, record: {} as never, ...more }],
   })
 
   /** Node n1 has just been cordoned. `seen` is what the cache shows of every node. */
@@ -309,7 +309,7 @@ describe('Kubernetes taints a node a moment after its cordon', () => {
   test('its Job and other nodes do not wait', async () => {
     const { calls, perform } = await cordoned()
     await perform(
-      { about: 'n1', actions: [{ do: 'createJob', job: { metadata: { namespace: 'd' } } }] },
+      { about: 'n1', actions: [{ is: 'createJob', job: { metadata: { namespace: 'd' } } }] },
       patch('n2', '1'),
     )
     await perform(patch('n2', '2'))
@@ -327,7 +327,7 @@ describe('a Job that a returning SUC must leave alone', () => {
 
   test('is shielded by the same patch that starts it', async () => {
     const { calls, perform } = bench({})
-    await perform({ about: 'n1', actions: [{ do: 'startJob', job }] })
+    await perform({ about: 'n1', actions: [{ is: 'startJob', job }] })
     expect(calls.map(({ body }) => body)).toEqual([
       // The TTL is removed here and set again when the node's result is known.
       {
@@ -339,7 +339,7 @@ describe('a Job that a returning SUC must leave alone', () => {
 
   test('is only shielded when it is adopted', async () => {
     const { calls, perform } = bench({})
-    await perform({ about: 'n1', actions: [{ do: 'shieldJob', job }] })
+    await perform({ about: 'n1', actions: [{ is: 'shieldJob', job }] })
     expect(calls.map(({ body }) => body)).toEqual([
       { metadata: { uid: 'u', annotations: shield }, spec: {} },
     ])
@@ -351,7 +351,7 @@ describe('an ended Job', () => {
     const { calls, perform } = bench({})
     await perform({
       about: 'job u',
-      actions: [{ do: 'expireJob', job: { namespace: 'd', name: 'j', uid: 'u' }, ttlSeconds: 900 }],
+      actions: [{ is: 'expireJob', job: { namespace: 'd', name: 'j', uid: 'u' }, ttlSeconds: 900 }],
     })
     const labels = { 'upgrade.cattle.io/controller': null }
     expect(calls.map(({ body }) => body)).toEqual([
@@ -363,9 +363,9 @@ describe('an ended Job', () => {
 
   test('is suspended, and loses its shield only if the node was upgraded', async () => {
     const { calls, perform, time } = bench({})
-    await perform({ about: 'n1', actions: [{ do: 'suspendJob', job }] })
+    await perform({ about: 'n1', actions: [{ is: 'suspendJob', job }] })
     time.mono += 1000
-    await perform({ about: 'n1', actions: [{ do: 'suspendJob', job, unshield: true }] })
+    await perform({ about: 'n1', actions: [{ is: 'suspendJob', job, unshield: true }] })
     expect(calls.map(({ body }) => body)).toEqual([
       { metadata: { uid: 'u' }, spec: { suspend: true } },
       {
@@ -379,7 +379,7 @@ describe('an ended Job', () => {
 describe('a write that fails', () => {
   const cordon = (resourceVersion: string): Step => ({
     about: 'n1',
-    actions: [{ do: 'labelNode', node: 'n1', uid: 'u', resourceVersion, labels: {} }],
+    actions: [{ is: 'labelNode', node: 'n1', uid: 'u', resourceVersion, labels: {} }],
   })
 
   test('with a conflict is repeated after a pause, or at once for another resource version', async () => {
@@ -415,7 +415,7 @@ describe('a write that fails', () => {
 describe('removing a Job', () => {
   const remove = (job: JobView): Step => ({
     about: 'j',
-    actions: [{ do: 'deleteJob', job: { namespace: job.namespace, name: job.name, uid: job.uid } }],
+    actions: [{ is: 'deleteJob', job: { namespace: job.namespace, name: job.name, uid: job.uid } }],
   })
 
   test('a paused Job is deleted only at the resource version that was seen, and the deletion is repeated after a conflict', async () => {
@@ -443,7 +443,7 @@ describe('removing a Job', () => {
   test('a postponed start deletes the Job at the resource version from before the check', async () => {
     const jobs = [aJob('j', 'n1', { parallelism: 0, resourceVersion: '7' })]
     const recheck: Action = {
-      do: 'recheck',
+      is: 'recheck',
       plan: 'system-upgrade/p',
       node: 'n1',
       job: { namespace: jobs[0]!.namespace, name: 'j', uid: jobs[0]!.uid },
@@ -471,10 +471,10 @@ test('a blocked eviction is repeated at the same interval, other steps without e
     },
   })
   const pod = { namespace: 'd', name: 'x', uid: 'u' }
-  const ttl: Action = { do: 'expireJob', job: pod, ttlSeconds: 1 }
+  const ttl: Action = { is: 'expireJob', job: pod, ttlSeconds: 1 }
   for (; time.mono < 300_000; time.mono += 5000)
     await perform(
-      { about: 'pod u', actions: [{ do: 'evict', pod }] },
+      { about: 'pod u', actions: [{ is: 'evict', pod }] },
       { about: 'job u', actions: [ttl] },
     )
   expect(calls.filter((call) => call.verb === 'POST')).toHaveLength(60)
@@ -512,7 +512,7 @@ describe('a refused eviction', () => {
         throw answer(status, message)
       },
     })
-    await evictions.perform({ about: 'pod u', actions: [{ do: 'evict', pod }] })
+    await evictions.perform({ about: 'pod u', actions: [{ is: 'evict', pod }] })
     expect(evictions.leaderCache.evictions.get('u')).toMatchObject({
       sent: false,
       forbidden,
@@ -546,7 +546,7 @@ describe('a refused eviction', () => {
           throw answer(status, message, cause)
         },
       })
-      await perform({ about: 'pod u', actions: [{ do: 'evict', pod }] })
+      await perform({ about: 'pod u', actions: [{ is: 'evict', pod }] })
       expect(leaderCache.evictions.get('u')).toMatchObject({ sent: false, undecided })
     },
   )
@@ -561,7 +561,7 @@ describe('a refused eviction', () => {
         throw answer(403, message)
       },
     })
-    await perform({ about: 'pod u', actions: [{ do: 'deletePod', pod }] })
+    await perform({ about: 'pod u', actions: [{ is: 'deletePod', pod }] })
     expect(leaderCache.evictions.get('u')).toMatchObject({ sent: false, forbidden })
   })
 
@@ -573,7 +573,7 @@ describe('a refused eviction', () => {
           throw answer(status, 'pods "x" not found')
         },
       })
-      await perform({ about: 'pod u', actions: [{ do: 'evict', pod }] })
+      await perform({ about: 'pod u', actions: [{ is: 'evict', pod }] })
       expect(leaderCache.evictions.get('u')).toMatchObject({ sent: true })
     },
   )
@@ -585,7 +585,7 @@ describe('a request that the API server refuses', () => {
     about: `pull ${name}`,
     actions: [
       {
-        do: 'createPod',
+        is: 'createPod',
         pod: {
           metadata: {
             name,
@@ -647,7 +647,7 @@ describe('a request that the API server refuses', () => {
       },
     })
     const label: Action = {
-      do: 'labelNode',
+      is: 'labelNode',
       node: 'n1',
       uid: 'uid-n1',
       resourceVersion: '1',
@@ -666,7 +666,7 @@ test('a step that can wait starts after the burst of other steps', async () => {
   const { act, calls, time, perform } = bench({})
   const deletion = (name: string): Step => ({
     about: name,
-    actions: [{ do: 'deletePod', pod: { namespace: 'x', name, uid: name }, graceSeconds: 0 }],
+    actions: [{ is: 'deletePod', pod: { namespace: 'x', name, uid: name }, graceSeconds: 0 }],
   })
   const later = { ...deletion('later'), canWait: true }
   await perform(...Array.from({ length: 20 }, (_, index) => deletion(`pod-${index}`)), later)

@@ -160,9 +160,9 @@ const notice = (key: string, ...to: Notification['to']): Notification => ({
   to,
 })
 const inline = (url: string, index = 0) =>
-  ({ kind: 'url', url, format: 'Generic', field: `spec.notify[${index}]` }) as const
+  ({ is: 'url', url, format: 'Generic', field: `spec.notify[${index}]` }) as const
 const secret = (name: string, key = 'url') =>
-  ({ kind: 'secret', name, key, format: 'Generic', field: 'spec.notify[0]' }) as const
+  ({ is: 'secret', name, key, format: 'Generic', field: 'spec.notify[0]' }) as const
 
 describe('a message', () => {
   test('is delivered once and completely, and is then settled', async () => {

@@ -32,12 +32,12 @@ function checkOf(gate: object): GateCheck {
     metadata: { name: 'p' },
     spec: { gates: [{ name: 'g', at: ['PlanStart'], ...gate }] },
   } as never)
-  const check = view?.ok === true ? view.policy.spec.gates[0]?.check : undefined
-  if (check === undefined) throw new Error(view?.ok === false ? view.error : 'no check')
+  const check = view?.is === 'Ok' ? view.policy.spec.gates[0]?.check : undefined
+  if (check === undefined) throw new Error(view?.is === 'Failed' ? view.error : 'no check')
   return check
 }
 
-const met: GateSeen = { kind: 'verdict', met: true, message: '' }
+const met: GateSeen = { is: 'verdict', met: true, message: '' }
 
 describe('objects', () => {
   let sandbox: Sandbox
@@ -275,7 +275,7 @@ describe('requests to the API server', () => {
     const process = testProcess({ transport })
     const evaluate = createEvaluateGate(process, createClient(process))
     expect(await evaluate(pods, 'n')).toEqual({
-      kind: 'pods',
+      is: 'pods',
       pods: [
         { namespace: 'batch', name: 'c', node: 'n1' },
         { namespace: 'batch', name: 'd', node: 'n1' },
@@ -451,7 +451,7 @@ describe('Prometheus', () => {
     ],
   ])('returns %s', async (_, body, more, message) => {
     const { url } = await server(answering(body))
-    expect(await evaluate(url, more)).toEqual({ kind: 'verdict', met: message === '', message })
+    expect(await evaluate(url, more)).toEqual({ is: 'verdict', met: message === '', message })
   })
 
   test('does not count an empty partial result as met', async () => {
@@ -548,7 +548,7 @@ describe('Prometheus', () => {
       500,
       'Prometheus returned HTTP/1.1 500 Internal Server Error',
     ],
-    ['other JSON', { ok: true }, 200, 'Prometheus returned an invalid response; check the URL'],
+    ['other JSON', { is: 'Ok' }, 200, 'Prometheus returned an invalid response; check the URL'],
     ['a list', [1], 200, 'Prometheus returned an invalid response; check the URL'],
     ['null', null, 200, 'Prometheus returned an invalid response; check the URL'],
     ['no data', { status: 'success' }, 200, 'result type undefined, expected an instant vector'],

@@ -82,7 +82,7 @@ describe('reads for drains', () => {
     ])
     expect(await fetch(drain('a'))).toEqual(['spec.nodeName=a'])
     expect(leaderCache.answers.get('drain a')).toMatchObject({
-      ok: true,
+      is: 'Ok',
       value: { daemonSets: new Set() },
     })
   })
@@ -105,7 +105,7 @@ describe('PodDisruptionBudgets', () => {
     const { fetch, leaderCache, time } = bench([], answer)
     let reads = 0
     for (; time.mono < 3_600_000; time.mono += 2000) reads += (await fetch(budgets)).length
-    expect(leaderCache.answers.get('budgets all')).toMatchObject({ ok: false })
+    expect(leaderCache.answers.get('budgets all')).toMatchObject({ is: 'Failed' })
     expect(reads).toBeLessThan(15)
   })
 })
@@ -170,7 +170,7 @@ describe("a gate's check", () => {
     kind: 'gate',
     about: name,
     namespace: 'n',
-    check: { kind: 'object', apiVersion: 'v1', of: 'ConfigMap', namespace: 'n', name, expect: [] },
+    check: { is: 'object', apiVersion: 'v1', of: 'ConfigMap', namespace: 'n', name, expect: [] },
     maxAgeMs: 10_000,
   })
   const kinds = { resources: [{ name: 'configmaps', kind: 'ConfigMap', namespaced: true }] }
@@ -182,7 +182,7 @@ describe("a gate's check", () => {
       '/api/v1',
       '/api/v1/namespaces/n/configmaps/a',
     ])
-    expect(leaderCache.answers.get('gate a')).toMatchObject({ ok: true, value: { met: true } })
+    expect(leaderCache.answers.get('gate a')).toMatchObject({ is: 'Ok', value: { met: true } })
     time.mono += 9_999
     expect(await fetch(gate('a'))).toEqual([])
     time.mono += 1
@@ -195,7 +195,7 @@ describe("a gate's check", () => {
       time.mono += 1000
     }
     expect(leaderCache.answers.get('gate a')).toMatchObject({
-      ok: false,
+      is: 'Failed',
       error: 'the API server does not serve kind ConfigMap in v1',
     })
     expect(tries).toEqual([0, 5, 15, 35, 65, 95])

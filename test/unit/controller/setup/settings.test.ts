@@ -28,7 +28,7 @@ test('docs/reference/settings.md lists exactly the settings', () => {
 
 test('every default is valid, and no two settings share a name', () => {
   for (const row of rows)
-    expect({ env: row.env, read: row.kind.read(row.default) }).toHaveProperty('read.ok')
+    expect({ env: row.env, read: row.kind.read(row.default) }).toHaveProperty('read.is', 'Ok')
   expect(new Set(rows.map((row) => row.env)).size).toBe(rows.length)
 })
 
@@ -239,7 +239,7 @@ test('any text results in settings, and each is either used or reported', () => 
         expect(settings.lease.retryMs).toBeLessThan(settings.lease.renewDeadlineMs)
         expect(settings.lease.renewDeadlineMs).toBeLessThan(settings.lease.durationMs)
         expect(Number.isInteger(settings.job.activeDeadlineSeconds)).toBe(true)
-        expect(warnings.length > 0 || value === '' || 'ok' in row.kind.read(value)).toBe(true)
+        expect(warnings.length > 0 || value === '' || row.kind.read(value).is === 'Ok').toBe(true)
       },
     ),
   )

@@ -47,9 +47,9 @@ describe('nodes', () => {
     const record = (text: string) =>
       nodeView(node({ annotations: { 'drover.io/node-upgrade': text } }))?.record
     expect(record('{"v":1,"nodeUID":"other"}')).toBeUndefined()
-    expect(record('{"v":1,"nodeUID":"u"}')).toEqual({ ok: true, record: { v: 1, nodeUID: 'u' } })
-    expect(record('{')).toMatchObject({ ok: false })
-    expect(record('{"v":2,"nodeUID":"u"}')).toMatchObject({ ok: false })
+    expect(record('{"v":1,"nodeUID":"u"}')).toEqual({ is: 'Ok', record: { v: 1, nodeUID: 'u' } })
+    expect(record('{')).toMatchObject({ is: 'Failed' })
+    expect(record('{"v":2,"nodeUID":"u"}')).toMatchObject({ is: 'Failed' })
   })
 
   test('two views differ only in fields that the decision uses', () => {

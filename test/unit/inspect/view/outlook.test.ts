@@ -173,7 +173,7 @@ test('a failing channel has its error, also while the Plan still has a version',
   const failing = condition('LatestResolved', 'True', 'Channel', 'cannot resolve channel: 503')
   const plan = complete('a', { conditions: [COMPLETE, failing] })
   const planState = { v: 1, silentSince: Date.parse(since) } as const
-  expect(view({ ...plan, state: { ok: true, value: planState } }).say[1]).toMatchObject({
+  expect(view({ ...plan, state: { is: 'Ok', value: planState } }).say[1]).toMatchObject({
     topic: 'ChannelSilent',
     more: 'Cannot resolve channel: 503.',
   })

@@ -91,7 +91,7 @@ describe('the view', () => {
     ['Downgrade', { kubeletVersion: 'v1.34.1+rke2r1' }],
     ['NodeDeleting', { deleting: true }],
     ['HostnameMissing', { hostname: undefined }],
-    ['RecordUnreadable', { record: { ok: false, error: 'not JSON' } }],
+    ['RecordUnreadable', { record: { is: 'Failed', error: 'not JSON' } }],
     ['NodeBusy', { record: aRecord('odd', { work: aWork(other) }) }],
   ])('shows %s while the Plan is paused, and on that node only', (reason, more) => {
     const { status } = rolledOut({ leadingHold: paused }).plan

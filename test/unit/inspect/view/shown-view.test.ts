@@ -68,7 +68,7 @@ test.each([
 ] as const)('%s with Complete=%s: %s', (reason, status, isShown) => {
   const plan = planWith({ conditions: [SUPERVISED, { type: 'Complete', status }] })
   const supervision = { hash: latestHash, notes: [{ reason, message: 'take care', nodes: ['a'] }] }
-  const state = { ok: true, value: { v: 1, supervision } } as KnownPlan['state']
+  const state = { is: 'Ok', value: { v: 1, supervision } } as KnownPlan['state']
   const text = screenOf({ ...plan, state })
   expect(text.includes('! On a, take care')).toBe(isShown)
   expect(text).not.toMatch(/automatic/i)

@@ -17,13 +17,13 @@ const iso = (ms: number | undefined): string | undefined =>
 
 function cron(text: string) {
   const result = parseCron(text)
-  if (!result.ok) throw new Error(result.error)
+  if (result.is === 'Failed') throw new Error(result.error)
   return result.cron
 }
 
 function zone(name: string) {
   const result = loadZone(name)
-  if (!result.ok) throw new Error(result.error)
+  if (result.is === 'Failed') throw new Error(result.error)
   return result.zone
 }
 

@@ -15,7 +15,7 @@ const int64 = fc.oneof(
 
 test('any duration reads back from its text', () => {
   fc.assert(
-    fc.property(int64, (ns) => expect(parseDuration(formatDuration(ns))).toEqual({ ok: true, ns })),
+    fc.property(int64, (ns) => expect(parseDuration(formatDuration(ns))).toEqual({ is: 'Ok', ns })),
   )
 })
 
@@ -26,7 +26,7 @@ test('what is read prints to a fixed point', () => {
   fc.assert(
     fc.property(fc.array(part, { minLength: 1, maxLength: 4 }), (parts) => {
       const read = parseDuration(parts.join(''))
-      if (!read.ok) throw new Error(read.error)
+      if (read.is === 'Failed') throw new Error(read.error)
       const text = formatDuration(read.ns)
       expect(parseDuration(text)).toEqual(read)
     }),
@@ -35,9 +35,8 @@ test('what is read prints to a fixed point', () => {
 
 test('reading never throws', () => {
   fc.assert(
-    fc.property(
-      fc.string({ unit: 'binary' }),
-      (text) => typeof parseDuration(text).ok === 'boolean',
+    fc.property(fc.string({ unit: 'binary' }), (text) =>
+      ['Ok', 'Failed'].includes(parseDuration(text).is),
     ),
   )
 })
@@ -60,7 +59,7 @@ describe('normal form', () => {
     ['0.3333333333333333333h', '20m0s'],
   ])('%s is %s', (text, normal) => {
     const read = parseDuration(text)
-    expect(read.ok && formatDuration(read.ns)).toBe(normal)
+    expect(read.is === 'Ok' && formatDuration(read.ns)).toBe(normal)
   })
 })
 
@@ -76,7 +75,7 @@ describe('refused', () => {
     ['é"', 'time: invalid duration "\\xc3\\xa9\\""'],
     ['1constructor', 'time: unknown unit "constructor" in duration "1constructor"'],
   ])('%s', (text, error) => {
-    expect(parseDuration(text)).toEqual({ ok: false, error })
+    expect(parseDuration(text)).toEqual({ is: 'Failed', error })
   })
 })
 

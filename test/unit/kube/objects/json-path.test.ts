@@ -10,7 +10,7 @@ const object: Json = {
 
 function at(text: string): readonly Json[] {
   const path = parseJsonPath(text)
-  if (!path.ok) throw new Error(path.error)
+  if (path.is === 'Failed') throw new Error(path.error)
   return valuesAt(object, path.value)
 }
 
@@ -71,12 +71,12 @@ describe('refused is', () => {
     '.a}',
     `.${'a'.repeat(512)}`,
   ])('%j', (text) => {
-    expect(parseJsonPath(text).ok).toBe(false)
+    expect(parseJsonPath(text).is).toBe('Failed')
   })
 
   test('with the place from where it cannot be read', () => {
     expect(parseJsonPath('.status.conditions[?(@.type=="Ready")]')).toEqual({
-      ok: false,
+      is: 'Failed',
       error:
         '".status.conditions[?(@.type==\\"Ready\\")]" must be a field path such as .status.phase: unsupported syntax at "[?(@.type==\\"Ready\\")]"',
     })

@@ -20,7 +20,7 @@ const quantity = fc.oneof(
 
 function canonical(text: string | number | bigint): string {
   const result = canonicalQuantity(text)
-  if (!result.ok) throw new Error(result.error)
+  if (result.is === 'Failed') throw new Error(result.error)
   return result.text
 }
 
@@ -68,15 +68,14 @@ test.each(['', 'x', '1x', '1 Mi', '1KI', '.', '1e', '--1', '1e99999', '9'.repeat
   '%j is refused',
   (text) => {
     const result = canonicalQuantity(text)
-    expect(result.ok ? result.text : result.error).toMatch(/^quantities must match/)
+    expect(result.is === 'Ok' ? result.text : result.error).toMatch(/^quantities must match/)
   },
 )
 
 test('reading never throws', () => {
   fc.assert(
-    fc.property(
-      fc.string({ unit: 'binary' }),
-      (text) => typeof canonicalQuantity(text).ok === 'boolean',
+    fc.property(fc.string({ unit: 'binary' }), (text) =>
+      ['Ok', 'Failed'].includes(canonicalQuantity(text).is),
     ),
   )
 })

@@ -31,7 +31,7 @@ const labelSelector = fc.record({
 
 function compiled(selector: Parameters<typeof compileLabelSelector>[0]): Selector {
   const result = compileLabelSelector(selector)
-  if (!result.ok) throw new Error(result.error)
+  if (result.is === 'Failed') throw new Error(result.error)
   return result.selector
 }
 
@@ -89,8 +89,8 @@ describe('text form', () => {
       fc.property(labelSelector, labels, (selector, set) => {
         const text = formatSelector(compiled(selector))
         const read = parseSelector(text)
-        expect(read.ok && formatSelector(read.selector)).toBe(text)
-        expect(read.ok && matchesSelector(read.selector, set)).toBe(
+        expect(read.is === 'Ok' && formatSelector(read.selector)).toBe(text)
+        expect(read.is === 'Ok' && matchesSelector(read.selector, set)).toBe(
           matchesSelector(compiled(selector), set),
         )
         const keys = compiled(selector).requirements.map((term) => term.key)
@@ -110,7 +110,7 @@ describe('text form', () => {
     ['', ''],
   ])('%j prints as %j', (text, printed) => {
     const read = parseSelector(text)
-    expect(read.ok && formatSelector(read.selector)).toBe(printed)
+    expect(read.is === 'Ok' && formatSelector(read.selector)).toBe(printed)
   })
 
   test.each([
@@ -126,21 +126,19 @@ describe('text form', () => {
       "unable to parse requirement: values[0]: Invalid value: \"x\": for 'Gt', 'Lt' operators, the value must be an integer",
     ],
   ])("%j is refused in the API server's words", (text, error) => {
-    expect(parseSelector(text)).toEqual({ ok: false, error })
+    expect(parseSelector(text)).toEqual({ is: 'Failed', error })
   })
 
   test('reading never throws', () => {
     fc.assert(
-      fc.property(
-        fc.string({ unit: 'binary' }),
-        (text) => typeof parseSelector(text).ok === 'boolean',
+      fc.property(fc.string({ unit: 'binary' }), (text) =>
+        ['Ok', 'Failed'].includes(parseSelector(text).is),
       ),
     )
     const words = fc.constantFrom('a', 'in', 'notin', '=', '!', '(', ')', ',', '<', ' ', '==')
     fc.assert(
-      fc.property(
-        fc.array(words),
-        (parts) => typeof parseSelector(parts.join('')).ok === 'boolean',
+      fc.property(fc.array(words), (parts) =>
+        ['Ok', 'Failed'].includes(parseSelector(parts.join('')).is),
       ),
     )
   })
@@ -181,13 +179,13 @@ describe('validation', () => {
       "values[0][a]: Invalid value: \"no!\": a valid label must be an empty string or consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyValue',  or 'my_value',  or '12345', regex used for validation is '(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?')",
     ],
   ])('%j', (selector, error) => {
-    expect(compileLabelSelector(selector)).toEqual({ ok: false, error })
+    expect(compileLabelSelector(selector)).toEqual({ is: 'Failed', error })
   })
 
   test('several faults are listed in brackets', () => {
     const made = makeRequirement('/x', 'in', [])
     expect(made).toEqual({
-      ok: false,
+      is: 'Failed',
       error:
         "[key: Invalid value: \"/x\": prefix part must be non-empty, values: Invalid value: null: for 'in', 'notin' operators, values set can't be empty]",
     })

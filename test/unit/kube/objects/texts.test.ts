@@ -64,7 +64,7 @@ describe('a number or a share', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 100 }), fc.nat({ max: 5000 }), (percent, total) => {
         const parsed = parseIntOrPercent(`${percent}%`)
-        if (!parsed.ok) throw new Error(parsed.error)
+        if (parsed.is === 'Failed') throw new Error(parsed.error)
         const [down, up] = [
           scaleIntOrPercent(parsed.value, total, 'down'),
           scaleIntOrPercent(parsed.value, total, 'up'),
@@ -79,12 +79,12 @@ describe('a number or a share', () => {
   test('a count is itself', () => {
     for (const value of [3, '3']) {
       const parsed = parseIntOrPercent(value)
-      expect(parsed.ok && scaleIntOrPercent(parsed.value, 1, 'up')).toBe(3)
+      expect(parsed.is === 'Ok' && scaleIntOrPercent(parsed.value, 1, 'up')).toBe(3)
     }
   })
 
   test.each(['', '-1', '1.5', '101%', 'ten', '5%%', '1e3', -1, 1.5])('%j is refused', (value) => {
     const parsed = parseIntOrPercent(value)
-    expect(parsed.ok ? '' : parsed.error).toContain(JSON.stringify(value))
+    expect(parsed.is === 'Ok' ? '' : parsed.error).toContain(JSON.stringify(value))
   })
 })

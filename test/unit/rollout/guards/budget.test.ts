@@ -240,7 +240,7 @@ describe('nodes that have been off since before the rollout', () => {
     const waiting = aPlan('p', { version: '', channel: 'https://c.example' })
     const ended: KnownPlan = {
       ...waiting,
-      state: { ok: true, value: { v: 1, adopt: [], offline: { hash: '', nodes: [] } } },
+      state: { is: 'Ok', value: { v: 1, adopt: [], offline: { hash: '', nodes: [] } } },
     }
     expect(noted(ended, [off('a')], 7_200_000)).toEqual([])
   })

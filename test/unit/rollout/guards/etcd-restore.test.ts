@@ -15,7 +15,7 @@ function seen(
 ) {
   const view = {
     ...aPlan('p', {}, { annotations }),
-    state: { ok: true, value: { v: 1, adopt: [] as string[], etcd } },
+    state: { is: 'Ok', value: { v: 1, adopt: [] as string[], etcd } },
   } as const
   const pass = reconcileWithPlans(
     aWorld({ plans: [view], nodes: [aServer('s', { etcdMemberName })] }),

@@ -61,7 +61,7 @@ function claimed(world: ClusterState): readonly string[] {
     for (const { plan, state: planState } of actions(decision, 'annotatePlan'))
       plans = plans.map((view) =>
         view.uid === plan.uid && view.plan !== undefined
-          ? { ...view, state: { ok: true, value: planState } }
+          ? { ...view, state: { is: 'Ok', value: planState } }
           : view,
       )
     for (const { node, record, unschedulable } of actions(decision, 'patchNode'))
@@ -69,7 +69,7 @@ function claimed(world: ClusterState): readonly string[] {
         one.name === node
           ? {
               ...one,
-              record: { ok: true, record },
+              record: { is: 'Ok', record },
               ...(unschedulable === undefined ? {} : { unschedulable, cordonOwner: undefined }),
             }
           : one,
@@ -137,7 +137,7 @@ describe('agents and the servers for which they wait', () => {
       const plain = withPlanState(aPlan('p'))
       const { state: planState } =
         actions(decide(aReadyWorld([plain], nodes, { policies })), 'annotatePlan')[0] ?? {}
-      const laidOut = { ...plain, state: { ok: true as const, value: planState as PlanState } }
+      const laidOut = { ...plain, state: { is: 'Ok' as const, value: planState as PlanState } }
       return [
         planState?.waves?.of[0]?.members,
         claimed(aReadyWorld([laidOut], nodes, { policies })),
@@ -220,7 +220,7 @@ describe('agents and the servers for which they wait', () => {
     const policies = [aPolicy({ versionPath: { stepThroughMinors: true } })]
     const stepping = (view: KnownPlan, version: string): KnownPlan => ({
       ...view,
-      state: { ok: true, value: { v: 1, adopt: [], step: { version } } },
+      state: { is: 'Ok', value: { v: 1, adopt: [], step: { version } } },
     })
     const nodes = (server: string, agent: string) => [
       aServer('s1', { labels: { role: 'server' }, kubeletVersion: server }),
@@ -229,7 +229,7 @@ describe('agents and the servers for which they wait', () => {
     const channel = answers('channel', [
       [
         'https://update.rke2.io/v1-release/channels/v1.32',
-        { at: NOW.mono, ok: true, value: 'v1.32.8+rke2r1' },
+        { at: NOW.mono, is: 'Ok', value: 'v1.32.8+rke2r1' },
       ],
     ])
     const servers = stepping(aPlan('servers', role('server')), 'v1.31.9-rke2r1')
@@ -341,18 +341,18 @@ describe('a node that is taken cannot go on until a person acts: it is given bac
     const record = aRecord('a', { work: aWork(view, { preparedAt: '2026-03-02T11:59:30Z' }) })
     const web = {
       at: NOW.mono,
-      ok: true,
+      is: 'Ok',
       value: { pods: [aPod('web', 'a')], daemonSets: new Set<string>() },
     } as const
     const seen = [
       ...answers('drain', [['a', web]]),
-      ...answers('budgets', [['all', { at: NOW.mono, ok: true, value: [aBudget('web')] }]]),
+      ...answers('budgets', [['all', { at: NOW.mono, is: 'Ok', value: [aBudget('web')] }]]),
       ...answers('tries', [
         [
           'b',
           {
             at: NOW.mono,
-            ok: true,
+            is: 'Ok',
             value: { asked: new Set<string>(), refused: new Map<string, string>() },
           },
         ],
@@ -382,7 +382,7 @@ describe('a node that is taken cannot go on until a person acts: it is given bac
   test('SUC has left it half done, and it has a pod that the drain may neither evict nor ignore', () => {
     const left = (ignoreDaemonSets: boolean) => {
       const plan = aPlan('p', { drain: { ignoreDaemonSets } }, { status: { applying: ['a'] } })
-      const made: KnownPlan = { ...plan, state: { ok: true, value: { v: 1, adopt: ['a'] } } }
+      const made: KnownPlan = { ...plan, state: { is: 'Ok', value: { v: 1, adopt: ['a'] } } }
       const done = aServer('s', {
         kubeletVersion: NEW,
         labels: { 'plan.upgrade.cattle.io/p': hashOf(made) },
@@ -396,7 +396,7 @@ describe('a node that is taken cannot go on until a person acts: it is given bac
       })
       const seen = {
         at: NOW.mono,
-        ok: true,
+        is: 'Ok',
         value: { pods: [pod], daemonSets: new Set(['default/log']) },
       } as const
       const nodes = [aNode('a', { unschedulable: true, cordonOwner: 'suc' }), aNode('b'), done]
@@ -408,7 +408,7 @@ describe('a node that is taken cannot go on until a person acts: it is given bac
   test('SUC has left it half done, and its Plan waits for a person', () => {
     const left = (image: string) => {
       const plan = aPlan('p', { upgrade: { image } }, { status: { applying: ['s1'] } })
-      const made: KnownPlan = { ...plan, state: { ok: true, value: { v: 1, adopt: ['s1'] } } }
+      const made: KnownPlan = { ...plan, state: { is: 'Ok', value: { v: 1, adopt: ['s1'] } } }
       const patch = withPlanState(aPlan('patch', { version: 'v2', upgrade: { image: 'script' } }))
       const nodes = [aServer('s1', { unschedulable: true, cordonOwner: 'suc' }), aServer('s2')]
       return claimed(aReadyWorld([made, patch], nodes, { policies: [aPolicy({})] }))
@@ -677,7 +677,7 @@ describe('a node was taken by a Plan that disrupted nothing and has been edited 
 test('SUC left a node to two Plans, and the Job of the first was deleted', () => {
   const taken = { status: { applying: ['a'] } }
   const [one, two] = [aPlan('one', {}, taken), aPlan('two', {}, taken)]
-  const left: KnownPlan = { ...two, state: { ok: true, value: { v: 1, adopt: ['a'] } } }
+  const left: KnownPlan = { ...two, state: { is: 'Ok', value: { v: 1, adopt: ['a'] } } }
   const record = aRecord('a', { work: aWork(one, { adopted: true, attempt: 2, deletions: 1 }) })
   expect(claimed(aReadyWorld([one, left], [aNode('a', { record })]))).toEqual(['a'])
 })
@@ -701,9 +701,7 @@ test('nodes that a gate holds because of their own pods do not keep the others f
     decide(aReadyWorld([view], nodes, { policies })).questions.find(({ kind }) => kind === 'gate')
       ?.about ?? ''
   const pods = busy.map(({ name }) => ({ namespace: 'default', name: `job-${name}`, node: name }))
-  const found = answers('gate', [
-    [about, { at: NOW.mono, ok: true, value: { kind: 'pods', pods } }],
-  ])
+  const found = answers('gate', [[about, { at: NOW.mono, is: 'Ok', value: { is: 'pods', pods } }]])
   const [next] = claimed(aReadyWorld([view], nodes, { policies, answers: found }))
   expect(busy.map(({ name }) => name)).not.toContain(next)
   expect(next).toMatch(/^n\d$/)

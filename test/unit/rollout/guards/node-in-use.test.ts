@@ -31,7 +31,7 @@ describe('a Job of the Plan that another controller made holds the Plan', () => 
   const held = (job: Partial<JobView>, b: Partial<NodeView> = {}, adopt: string[] = []) => {
     const view = {
       ...aPlan('p', { concurrency: 2 }),
-      state: { ok: true as const, value: { v: 1 as const, adopt } },
+      state: { is: 'Ok' as const, value: { v: 1 as const, adopt } },
     }
     const world = aWorld({
       plans: [view],

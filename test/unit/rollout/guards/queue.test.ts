@@ -292,7 +292,7 @@ describe('nodes that a PodDisruptionBudget has held', () => {
         name,
         {
           at: NOW.mono,
-          ok: true,
+          is: 'Ok',
           value: { pods: [aPod('web', name)], daemonSets: new Set<string>() },
         },
       ] as const,
@@ -303,7 +303,7 @@ describe('nodes that a PodDisruptionBudget has held', () => {
       answers: new Map([
         ...answers('drain', pods),
         ...answers('budgets', [
-          ['all', { at: NOW.mono, ok: true, value: [aBudget('web', allowed)] }],
+          ['all', { at: NOW.mono, is: 'Ok', value: [aBudget('web', allowed)] }],
         ]),
       ]),
     })

@@ -115,12 +115,12 @@ export function play({
     const plan = {
       ...view,
       plan: { ...view.plan, metadata: { ...view.plan.metadata, annotations }, status },
-      state: { ok: true as const, value: planState },
+      state: { is: 'Ok' as const, value: planState },
     }
     const found = faults(minute)
     const result = found
-      ? ({ ok: true, value: { faults: found, ...report?.(minute) } } as const)
-      : ({ ok: false, error: '429' } as const)
+      ? ({ is: 'Ok', value: { faults: found, ...report?.(minute) } } as const)
+      : ({ is: 'Failed', error: '429' } as const)
     const seen = answers('addOns', [['', { at: now.mono, ...result }]])
     const { pods, answers: tried } = pulledAndTried(pulled ? [view] : [], nodes(minute), now.mono)
     const known = { pods, answers: new Map([...seen, ...tried]) }

@@ -424,7 +424,7 @@ describe('a soak', () => {
     ]
     const faults = [{ gates }, { gates, ...policy }].map((spec) => {
       const read = aPolicy(spec)
-      return read.ok ? JSON.stringify(policyFaults(read.policy)) : read.error
+      return read.is === 'Ok' ? JSON.stringify(policyFaults(read.policy)) : read.error
     })
     expect(faults).toEqual([expect.stringContaining('only if spec.release.soak is set'), '[]'])
   })

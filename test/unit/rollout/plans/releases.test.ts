@@ -47,7 +47,7 @@ const channels = (given: Record<string, string>) =>
     'channel',
     Object.entries(given).map(([name, version]) => [
       `${BASE}/${name}`,
-      { at: NOW.mono, ok: true, value: v(version) },
+      { at: NOW.mono, is: 'Ok', value: v(version) },
     ]),
   )
 
@@ -59,7 +59,7 @@ function settled(
 ): { decision: Decision; plans: readonly KnownPlan[]; states: (PlanState | undefined)[] } {
   const decision = decide(aWorld({ ...more, plans }))
   const writes = actions(decision, 'annotatePlan')
-  const states = plans.map(({ state }) => (state.ok ? state.value : undefined))
+  const states = plans.map(({ state }) => (state.is === 'Ok' ? state.value : undefined))
   if (writes.length === 0) return { decision, plans, states }
   expect(rounds).toBeGreaterThan(0)
   const written = plans.map((view) => {
@@ -89,7 +89,7 @@ describe('a damaged state', () => {
     ],
   ])('is unreadable if %s is no time', (name, state) => {
     expect(parsePlanState(JSON.stringify({ v: 1, ...state }))).toEqual({
-      ok: false,
+      is: 'Failed',
       error: expect.stringContaining(name),
     })
   })
@@ -227,7 +227,7 @@ describe('a version that minorsBehind drops does not return as a new release', (
 
   test("while the cluster's ID is being read", () => {
     const { plans } = after({ stagger: '1s' }, [plan('servers', { channel })])
-    const id = answers('clusterID', [['', { at: NOW.mono, ok: true, value: 'id' }]])
+    const id = answers('clusterID', [['', { at: NOW.mono, is: 'Ok', value: 'id' }]])
     expect(after({ stagger: '1s' }, plans, id).states[0]?.channel).toMatchObject(dropped)
   })
 
@@ -239,7 +239,7 @@ describe('a version that minorsBehind drops does not return as a new release', (
 
 describe('a channel that names a release as withdrawn', () => {
   const saying = (version: string | undefined, withdrawn = [v('33.4')]) =>
-    answers('channel', [[url, { at: NOW.mono, ok: true, value: { version, withdrawn } }]])
+    answers('channel', [[url, { at: NOW.mono, is: 'Ok', value: { version, withdrawn } }]])
   const halfway = nodes('33.4', '33.3')
   const following = () => [plan('agents', { channel: on('33.4') })]
 
@@ -278,7 +278,7 @@ describe('a channel that names a release as withdrawn', () => {
     let { plans } = settled(following(), { nodes: halfway, answers: saying(undefined) })
     const stopped = [0, 59_000, 61_000].map((ms) => {
       const now = { wall: NOW.wall + ms, mono: NOW.mono + ms }
-      const again = answers('channel', [[url, { at: now.mono, ok: true, value: v('33.4') }]])
+      const again = answers('channel', [[url, { at: now.mono, is: 'Ok', value: v('33.4') }]])
       const result = settled(plans, { now, nodes: halfway, answers: again })
       plans = result.plans
       return planHolds(result.decision, AGENTS).includes('ReleaseWithdrawn')

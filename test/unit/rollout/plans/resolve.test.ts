@@ -24,7 +24,7 @@ function read({ answer, channel, status = {}, spec = { version: '', channel: URL
   const given = answers('channel', answer === undefined ? [] : [[URL, answer]])
   const pass = createReconcile(
     aWorld({
-      plans: [{ ...view, state: { ok: true, value: planState } }],
+      plans: [{ ...view, state: { is: 'Ok', value: planState } }],
       nodes: [aNode('a')],
       answers: given,
     }),
@@ -39,8 +39,8 @@ function read({ answer, channel, status = {}, spec = { version: '', channel: URL
   }
 }
 
-const says = (value: string): Fresh<string> => ({ at: NOW.mono, ok: true, value })
-const failed: Fresh<string> = { at: NOW.mono, ok: false, error: '502' }
+const says = (value: string): Fresh<string> => ({ at: NOW.mono, is: 'Ok', value })
+const failed: Fresh<string> = { at: NOW.mono, is: 'Failed', error: '502' }
 
 describe('a channel', () => {
   test('gives the version with its first answer, which is stored', () => {
@@ -136,17 +136,17 @@ test('a Plan has no hash until its Secrets have been read, except those whose up
     return [hash !== '', versionProblem?.message, invalid]
   }
   expect(rollout()).toEqual([false, 'waiting to read Secret s', undefined])
-  expect(rollout({ at: NOW.mono, ok: false, error: '403' })).toEqual([
+  expect(rollout({ at: NOW.mono, is: 'Failed', error: '403' })).toEqual([
     false,
     'cannot read Secret s: 403',
     undefined,
   ])
-  expect(rollout({ at: NOW.mono, ok: true, value: null })).toEqual([
+  expect(rollout({ at: NOW.mono, is: 'Ok', value: null })).toEqual([
     false,
     undefined,
     'secrets "s" not found',
   ])
-  expect(rollout({ at: NOW.mono, ok: true, value: { data: { a: 'YQ==' } } })).toEqual([
+  expect(rollout({ at: NOW.mono, is: 'Ok', value: { data: { a: 'YQ==' } } })).toEqual([
     true,
     undefined,
     undefined,

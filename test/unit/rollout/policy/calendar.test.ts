@@ -18,7 +18,7 @@ function calendar(
     })),
     exclusions.map(({ from, to }) => ({ fromMs: at(from), toMs: at(to), reason: 'freeze' })),
   )
-  if (!result.ok) throw new Error(result.error)
+  if (result.is === 'Failed') throw new Error(result.error)
   return result.calendar
 }
 
@@ -104,6 +104,6 @@ describe('windows and exclusions', () => {
     [{ start: '0 22 * * *', durationMs: 169 * HOUR, timeZone: 'UTC' }, 'at most 168h'],
   ])('%j is refused by its field', (window, error) => {
     const result = readCalendar([window], [])
-    expect(result.ok ? 'accepted' : result.error).toContain(error)
+    expect(result.is === 'Ok' ? 'accepted' : result.error).toContain(error)
   })
 })

@@ -101,7 +101,7 @@ describe('the policy in force', () => {
     }
     expect(
       claimed(
-        ready({ ...another, state: { ok: true, value: planState } }, undefined, [aNode('a')]),
+        ready({ ...another, state: { is: 'Ok', value: planState } }, undefined, [aNode('a')]),
       ),
     ).toEqual(['a'])
   })
@@ -512,7 +512,7 @@ describe('versionPath.allow', () => {
     expect(holdsOn(decide(ready(plan(), {}, [server])), PLAN, 's')).toEqual(['SkippedMinor'])
     const allowed = ready(plan(), { versionPath: { allow: [`v1.31.1+rke2r1>${NEW}`] } }, [server])
     expect(holdsOn(decide(allowed), PLAN, 's')).toEqual(['CheckingCrds'])
-    const read = { at: allowed.now.mono, ok: true, value: CHART_WITHOUT_CRDS } as const
+    const read = { at: allowed.now.mono, is: 'Ok', value: CHART_WITHOUT_CRDS } as const
     const crds = answersOf(
       'crds',
       CRD_CHARTS.map(({ name }) => [`${name} v1.31.1+rke2r1>${NEW}`, read]),

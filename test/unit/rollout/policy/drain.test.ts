@@ -49,7 +49,7 @@ const policy = (drain: object, more: object = {}): PolicyView => {
 
 function error(drain: object): string | undefined {
   const view = policy(drain)
-  return view.ok ? undefined : view.error
+  return view.is === 'Ok' ? undefined : view.error
 }
 
 const plan = (
@@ -103,12 +103,12 @@ function world(drain: object, scene: Scene = {}): ClusterState {
           node.name,
           {
             at: NOW.mono,
-            ok: true,
+            is: 'Ok',
             value: { pods: pods(node.name), daemonSets: new Set<string>() },
           },
         ]),
       ),
-      ...answers('budgets', [['all', { at: NOW.mono, ok: true, value: scene.budgets ?? [] }]]),
+      ...answers('budgets', [['all', { at: NOW.mono, is: 'Ok', value: scene.budgets ?? [] }]]),
       ...(scene.more?.answers ?? []),
     ]),
     observed: {
@@ -229,7 +229,7 @@ describe('drain.timeout', () => {
   test('also ends a drain whose pods have not been readable for a minute', () => {
     const unreadable = {
       at: NOW.mono,
-      ok: false,
+      is: 'Failed',
       error: 'HTTP status 500',
       refused: false,
     } as const
@@ -259,7 +259,7 @@ describe('drain.timeout', () => {
     'without the budgets, a drain goes on, unless Drover may not read them (%s)',
     (refused, holds) => {
       const { answers: known, ...rest } = world({ timeout: '10m' })
-      const unread = { at: NOW.mono, ok: false, error: 'why', refused } as const
+      const unread = { at: NOW.mono, is: 'Failed', error: 'why', refused } as const
       const decision = decide({
         ...rest,
         answers: new Map([...known, ...answers('budgets', [['all', unread]])]),
@@ -445,11 +445,11 @@ describe('drain.onTimeout', () => {
   test('a wave does not wait for a quarantined member, but for a released one', () => {
     const doneAt = (how: DrainTimeoutRecord['how']) => {
       const view = plan()
-      const planState = view.state.ok ? view.state.value : undefined
+      const planState = view.state.is === 'Ok' ? view.state.value : undefined
       const waves = { hash: hashOf(view), of: [{ name: 'first', members: ['a'] }] }
       const known: KnownPlan = {
         ...view,
-        state: { ok: true, value: { v: 1, ...planState, waves } },
+        state: { is: 'Ok', value: { v: 1, ...planState, waves } },
       }
       const scene = {
         view: known,
@@ -670,12 +670,12 @@ describe('drain.maxBlockedNodes', () => {
 
   test('does not count released nodes of a later wave: they are not tried again before this one is done', () => {
     const view = plan()
-    const planState = view.state.ok ? view.state.value : undefined
+    const planState = view.state.is === 'Ok' ? view.state.value : undefined
     const holds = (members: string[], how: DrainTimeoutRecord['how'] = 'Release') => {
       const waves = { hash: hashOf(view), of: [{ name: 'first', members }] }
       const known: KnownPlan = {
         ...view,
-        state: { ok: true, value: { v: 1, ...planState, waves } },
+        state: { is: 'Ok', value: { v: 1, ...planState, waves } },
       }
       const nodes = [blocked(known, 'a0', { how }), aNode('b')]
       return planHolds(
@@ -748,7 +748,7 @@ describe('drain.forecast', () => {
         'a',
         {
           at: NOW.mono,
-          ok: true,
+          is: 'Ok',
           value: {
             asked: new Set(asked.map((pod) => `uid-${pod}`)),
             refused: new Map(Object.entries(refused).map(([pod, why]) => [`uid-${pod}`, why])),
@@ -851,7 +851,7 @@ describe('drain.forecast', () => {
 
   test('Enforce: a failed dry run holds the node; an empty node and disableEviction need none', () => {
     const failing = {
-      answers: answers('tries', [['a', { at: NOW.mono, ok: false, error: 'timeout' }]]),
+      answers: answers('tries', [['a', { at: NOW.mono, is: 'Failed', error: 'timeout' }]]),
     }
     const decision = before({ forecast: 'Enforce' }, { more: failing })
     expect([
@@ -1122,7 +1122,7 @@ describe('drain.volumeDetachTimeout', () => {
           timers: since,
           answers: answers(
             'attachments',
-            attached === undefined ? [] : [['a', { at, ok: true, value: attached }]],
+            attached === undefined ? [] : [['a', { at, is: 'Ok', value: attached }]],
           ),
           ...more.more,
         },
@@ -1168,7 +1168,7 @@ describe('drain.volumeDetachTimeout', () => {
     const again = wait('30s', ['pv-1'], {
       more: {
         timers: new Map([...since, [`volumesLeft ${about}`, NOW]]),
-        answers: answers('attachments', [['a', { at: NOW.mono, ok: true, value: ['pv-1'] }]]),
+        answers: answers('attachments', [['a', { at: NOW.mono, is: 'Ok', value: ['pv-1'] }]]),
       },
     })
     expect([
@@ -1186,7 +1186,7 @@ describe('drain.volumeDetachTimeout', () => {
       [true, 'Refused'],
       [false, 'VolumesAttached'],
     ] as const) {
-      const answer = { at: NOW.mono, ok: false, error: 'forbidden', refused } as const
+      const answer = { at: NOW.mono, is: 'Failed', error: 'forbidden', refused } as const
       const decision = wait('1s', undefined, {
         more: { timers: since, answers: answers('attachments', [['a', answer]]) },
       })

@@ -16,8 +16,8 @@ function check(...expectations: readonly object[]): ObjectCheck {
     metadata: { name: 'p' },
     spec: { gates: [{ name: 'g', at: ['NodeStart'], object }] },
   } as never)
-  const found = view?.ok === true ? view.policy.spec.gates[0]?.check : undefined
-  if (found?.kind !== 'object') throw new Error(view?.ok === false ? view.error : 'no check')
+  const found = view?.is === 'Ok' ? view.policy.spec.gates[0]?.check : undefined
+  if (found?.is !== 'object') throw new Error(view?.is === 'Failed' ? view.error : 'no check')
   return found
 }
 
@@ -28,7 +28,7 @@ const thing = (fields: JsonObject, generation = 3): JsonObject => ({
 /** Returns why the object is not as expected; an empty text if it is. */
 const why = (object: JsonObject, ...expectations: readonly object[]): string => {
   const seen = evaluateObjects(check(...expectations), [object])
-  return seen.kind === 'verdict' ? (seen.met ? '' : seen.message) : 'pods'
+  return seen.is === 'verdict' ? (seen.met ? '' : seen.message) : 'pods'
 }
 
 describe('a field', () => {
@@ -185,9 +185,9 @@ test('all expectations must be true for all objects, and there must be at least 
     thing({ a: 1 }),
     { metadata: { name: 'other' }, a: 2 },
   ])
-  expect(both).toEqual({ kind: 'verdict', met: false, message: 'Thing other: .a is 2, expected 1' })
+  expect(both).toEqual({ is: 'verdict', met: false, message: 'Thing other: .a is 2, expected 1' })
   expect(evaluateObjects(check(good), [])).toEqual({
-    kind: 'verdict',
+    is: 'verdict',
     met: false,
     message: 'no object of kind Thing matches the label selector',
   })

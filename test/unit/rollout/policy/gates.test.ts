@@ -58,9 +58,9 @@ function ready(
   })
 }
 
-const met: GateSeen = { kind: 'verdict', met: true, message: '' }
+const met: GateSeen = { is: 'verdict', met: true, message: '' }
 const unmet: GateSeen = {
-  kind: 'verdict',
+  is: 'verdict',
   met: false,
   message: 'ConfigMap x/y: .data.ok is no, not yes',
 }
@@ -88,8 +88,8 @@ function run(
       if (seen === undefined) continue
       const answer: Fresh<GateSeen> =
         'error' in seen
-          ? { at: now.mono, ok: false, ...seen }
-          : { at: now.mono, ok: true, value: seen }
+          ? { at: now.mono, is: 'Failed', ...seen }
+          : { at: now.mono, is: 'Ok', value: seen }
       gates.set(questionKey(question), answer)
     }
     decision = decide({ ...world, now, timers: since, answers: new Map(gates) })
@@ -323,7 +323,7 @@ describe('NodeStart', () => {
 
 describe('podsAbsent', () => {
   const pods = (...where: readonly string[]): GateSeen => ({
-    kind: 'pods',
+    is: 'pods',
     pods: where.map((node, index) => ({ namespace: 'batch', name: `long-${index}`, node })),
   })
   const world = (onNode: boolean, stableFor = '0s') =>

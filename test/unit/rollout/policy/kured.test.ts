@@ -42,7 +42,7 @@ const entry = (nodeID: string, minutes = 1, TTL = 0) => ({
 })
 const locked = (value: unknown, owners = 1): Fresh<KuredView | null> => ({
   at: NOW.mono,
-  ok: true,
+  is: 'Ok',
   value: {
     uid: 'uid-kured',
     resourceVersion: '7',
@@ -169,12 +169,13 @@ describe('coordinate.kured', () => {
   })
 
   test('an unreadable lock holds the node: not read yet, no answer, refused, no DaemonSet, invalid JSON', () => {
-    const error = (refused: boolean) => ({ at: NOW.mono, ok: false, error: 'no', refused }) as const
+    const error = (refused: boolean) =>
+      ({ at: NOW.mono, is: 'Failed', error: 'no', refused }) as const
     const found = [
       undefined,
       error(false),
       error(true),
-      { at: NOW.mono, ok: true, value: null } as const,
+      { at: NOW.mono, is: 'Ok', value: null } as const,
       locked('{'),
       locked('7'),
       locked({ locks: 'x' }),
@@ -315,7 +316,7 @@ describe('coordinate.kured', () => {
   test('an invalid value or an unknown field makes the policy unreadable', () => {
     const error = (spec: object) => {
       const view = aPolicy(spec)
-      return view.ok ? undefined : view.error
+      return view.is === 'Ok' ? undefined : view.error
     }
     expect(error({ coordinate: { kured: 'yes' } })).toMatch(/^spec\.coordinate\.kured: /)
     expect(error({ coordinate: { karpenter: true } })).toMatch(/^spec\.coordinate: .*karpenter/)

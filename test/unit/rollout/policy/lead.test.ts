@@ -51,7 +51,7 @@ function calendar(
     windows.map(([start, hours]) => ({ start, durationMs: hours * HOUR, timeZone: 'UTC' })),
     exclusions.map(([from, to]) => ({ fromMs: at(from), toMs: at(to), reason: '' })),
   )
-  if (!read.ok) throw new Error(read.error)
+  if (read.is === 'Failed') throw new Error(read.error)
   return read.calendar
 }
 
@@ -87,7 +87,7 @@ test('occurrences equal those computed for each day, also when clocks change', (
       (name, hours, minutes, date, offset) => {
         const cron = parseCron(`${minutes.join()} ${hours.join()} * * *`)
         const zone = loadZone(name)
-        if (!cron.ok || !zone.ok) throw new Error('bad case')
+        if (cron.is === 'Failed' || zone.is === 'Failed') throw new Error('bad case')
         const from = at(`${date}T00:00:00Z`) + offset * MINUTE
         const all: number[] = []
         for (let day = -3; day <= 3; day++)
@@ -175,7 +175,7 @@ describe('the next opening', () => {
         (days, start, end, timeZone, minute) => {
           const spec = { days, startTime: `${start}:00`, endTime: `${end}:59`, timeZone }
           const parsed = parseWindow(spec)
-          if (!parsed.ok) throw new Error(parsed.error)
+          if (parsed.is === 'Failed') throw new Error(parsed.error)
           // Half a minute past, because a window until 23:59 is closed in the last minute of the
           // day.
           const from = minute * MINUTE + MINUTE / 2
@@ -263,7 +263,7 @@ describe('lead', () => {
     ['45m', 45 * MINUTE],
   ])('%s is valid', (lead, leadMs) => {
     const view = aPolicy({ lead })
-    expect(view.ok && view.policy.spec.leadMs).toBe(leadMs)
+    expect(view.is === 'Ok' && view.policy.spec.leadMs).toBe(leadMs)
   })
 
   test.each([
@@ -272,7 +272,7 @@ describe('lead', () => {
     [30, /^spec\.lead: must be a string/],
   ])('%j is invalid', (lead, error) => {
     const view = aPolicy({ lead })
-    expect(view.ok ? '' : view.error).toMatch(error)
+    expect(view.is === 'Ok' ? '' : view.error).toMatch(error)
   })
 
   test.each([
@@ -305,7 +305,7 @@ describe('lead', () => {
         lead,
         windows: windows.map(([start, hours]) => ({ start, duration: `${hours}h` })),
       })
-      if (!view.ok) throw new Error(view.error)
+      if (view.is === 'Failed') throw new Error(view.error)
       expect(faultsOf(view.policy)).toEqual(
         fault ? ['spec.lead: must not be longer than the longest window in spec.windows'] : [],
       )
@@ -339,7 +339,7 @@ describe('lead', () => {
     const view = aPlan('p', { concurrency: 5, ...spec })
     return governed
       ? withPlanState(view, planState)
-      : { ...view, state: { ok: true, value: { v: 1, adopt: [], ...planState } } }
+      : { ...view, state: { is: 'Ok', value: { v: 1, adopt: [], ...planState } } }
   }
 
   const claimed = (world: ClusterState) =>
@@ -469,7 +469,7 @@ describe('lead', () => {
       )
     }
     const learned = (view: KnownPlan, spec: object | undefined, node = proven(view)) => {
-      const known = view.state.ok ? view.state.value?.durations : undefined
+      const known = view.state.is === 'Ok' ? view.state.value?.durations : undefined
       return written(view, spec, node).flatMap(({ durations }) =>
         durations === known ? [] : [durations],
       )

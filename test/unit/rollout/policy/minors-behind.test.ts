@@ -19,10 +19,10 @@ const NEXT_MINOR = 'v1.34.1-rke2r1'
 
 function read(channel: PlanState['channel'], answer: string, status: object = {}) {
   const view = aPlan('p', { version: '', channel: URL }, { status })
-  const says = (value: string) => ({ at: NOW.mono, ok: true as const, value })
+  const says = (value: string) => ({ at: NOW.mono, is: 'Ok' as const, value })
   const reconcile = createReconcile(
     aWorld({
-      plans: [{ ...view, state: { ok: true, value: { v: 1, adopt: [], channel } } }],
+      plans: [{ ...view, state: { is: 'Ok', value: { v: 1, adopt: [], channel } } }],
       policies: [aPolicy({ release: { minorsBehind: 1 } })],
       nodes: [aServer('a', { kubeletVersion: RUNNING })],
       answers: answers('channel', [

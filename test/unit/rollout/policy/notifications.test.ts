@@ -72,7 +72,7 @@ function world({
   since,
 }: Given): ClusterState {
   const policy = aPolicy({ planNames: ['p'], notify, ...spec }, 'careful')
-  if (!policy.ok) throw new Error(policy.error)
+  if (policy.is === 'Failed') throw new Error(policy.error)
   const planState: PlanState = {
     v: 1,
     adopt: [],
@@ -85,7 +85,7 @@ function world({
     plans: [
       {
         ...aPlan('p', {}, { status: { applying: [...applying] }, annotations }),
-        state: { ok: true, value: planState },
+        state: { is: 'Ok', value: planState },
       },
     ],
     policies: [policy],
@@ -170,7 +170,7 @@ describe('a rollout is tracked', () => {
     const [view] = given.plans
     const decision = decide({
       ...given,
-      plans: [{ ...view, state: { ok: false, error: 'not JSON' } } as never],
+      plans: [{ ...view, state: { is: 'Failed', error: 'not JSON' } } as never],
     })
     expect(decision.notifications).toEqual([])
     expect(decision.reports.get(PLAN)?.blockers.map(({ reason }) => reason)).toEqual([
@@ -202,7 +202,7 @@ describe('a message is sent', () => {
       policy: { namespace: 'system-upgrade', name: 'careful', uid: 'uid-careful' },
       to: [
         {
-          kind: 'url',
+          is: 'url',
           url: 'https://hooks.example.com/x',
           format: 'Generic',
           field: 'spec.notify[0]',
@@ -339,7 +339,7 @@ Fix the node, then retry: \`kubectl drover retry p\``,
     }
     const decision = decide({
       ...first,
-      plans: [{ ...view, plan, state: { ok: true, value: planState } } as never],
+      plans: [{ ...view, plan, state: { is: 'Ok', value: planState } } as never],
     })
     expect(messages(decision).map(({ event, version, text }) => [event, version, text])).toEqual([
       [
@@ -485,7 +485,7 @@ describe('a stall', () => {
     const given = world({ nodes: [aNode('a')] })
     const [view] = given.plans
     const { plan } = aPlan('p', { secrets: [{ name: 'gone' }] as never })
-    const missing = answers('secret', [['gone', { at: NOW.mono, ok: true, value: null }]])
+    const missing = answers('secret', [['gone', { at: NOW.mono, is: 'Ok', value: null }]])
     const invalid = { ...given, answers: missing, plans: [{ ...view, plan } as never] }
     const first = decide(invalid)
     expect(storedState(first).filter((told) => told !== undefined)).toEqual([])
@@ -583,7 +583,7 @@ describe('webhooks', () => {
       world({ ...given, notify: [{ secretRef: { name: 's', key: 'k' }, format: 'Teams' }] }),
     ).notifications
     expect(notice?.to).toEqual([
-      { kind: 'secret', name: 's', key: 'k', format: 'Teams', field: 'spec.notify[0]' },
+      { is: 'secret', name: 's', key: 'k', format: 'Teams', field: 'spec.notify[0]' },
     ])
   })
 })
@@ -653,7 +653,7 @@ describe('policies in conflict', () => {
     const who = (...policies: PolicyView[]) =>
       contested(given, policies).notifications.map(({ message }) => message.policy)
     const unreadable = policy('broken', { budget: { maxUnavailable: 'many' } })
-    expect(unreadable.ok).toBe(false)
+    expect(unreadable.is).toBe('Failed')
     const deaf = policy('deaf', { notify: [{ ...WEBHOOK, events: ['RolloutComplete'] }] })
     expect(who(policy('careful'), policy('silent', { notify: [] }))).toEqual(['careful'])
     expect(who(policy('careful'), unreadable)).toEqual(['careful'])

@@ -17,7 +17,7 @@ const labelled: Plan = { ...plan, metadata: { ...plan.metadata, labels: { team: 
 
 function chosen(policies: readonly PolicyView[], of: Plan = labelled): string | undefined {
   const selected = selectPolicy(of, policies)
-  return selected.ok
+  return selected.is === 'Ok'
     ? selected.policy?.metadata.name
     : `${selected.blocker.reason}: ${selected.blocker.message}`
 }

@@ -48,7 +48,7 @@ const seen = (
   at = NOW.mono,
 ): Fresh<readonly SnapshotView[] | 'unknown'> => ({
   at,
-  ok: true,
+  is: 'Ok',
   value,
 })
 
@@ -124,9 +124,14 @@ describe('etcdSnapshot.policy Require', () => {
       reason: 'NoRecentEtcdSnapshot',
       endedBy: 'person',
     })
-    const down = decided(require, { at: NOW.mono, ok: false, error: 'timed out' })
+    const down = decided(require, { at: NOW.mono, is: 'Failed', error: 'timed out' })
     expect(message(down)).toBe('cannot list etcd snapshots: timed out')
-    const refused = decided(require, { at: NOW.mono, ok: false, error: 'forbidden', refused: true })
+    const refused = decided(require, {
+      at: NOW.mono,
+      is: 'Failed',
+      error: 'forbidden',
+      refused: true,
+    })
     expect(holdsOn(refused, PLAN, 's1')).toEqual(['Refused'])
   })
 
@@ -195,7 +200,7 @@ describe('etcdSnapshot.policy Warn', () => {
   })
 
   test('reports why the list cannot be read', () => {
-    const refused = decided(warn, { at: NOW.mono, ok: false, error: 'forbidden', refused: true })
+    const refused = decided(warn, { at: NOW.mono, is: 'Failed', error: 'forbidden', refused: true })
     expect(warnings(refused).map((event) => event.message)).toEqual([
       'cannot list etcd snapshots: forbidden',
     ])

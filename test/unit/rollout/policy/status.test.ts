@@ -32,7 +32,7 @@ test('names the Plans of a policy, and is written only once', () => {
     ],
   }
   expect(write).toEqual({
-    do: 'writePolicyStatus',
+    is: 'writePolicyStatus',
     policy: { namespace: 'system-upgrade', name: 'default', uid: 'uid-default' },
     resourceVersion: '7',
     status,

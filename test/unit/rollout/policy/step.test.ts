@@ -53,7 +53,7 @@ function plan(
   )
   return {
     ...view,
-    state: { ok: true as const, value: { v: 1 as const, adopt: [], ...planState } },
+    state: { is: 'Ok' as const, value: { v: 1 as const, adopt: [], ...planState } },
   }
 }
 
@@ -64,8 +64,8 @@ const channels = (given: Record<string, string | Error>) =>
     Object.entries(given).map(([name, answer]) => [
       name.includes('/') ? name : `${RKE2}/${name}`,
       answer instanceof Error
-        ? { at: NOW.mono, ok: false, error: answer.message }
-        : { at: NOW.mono, ok: true, value: answer },
+        ? { at: NOW.mono, is: 'Failed', error: answer.message }
+        : { at: NOW.mono, is: 'Ok', value: answer },
     ]),
   )
 
@@ -87,7 +87,7 @@ function decided(
     const planState = writes.find((action) => action.plan.name === view.name)?.state
     return planState === undefined
       ? view
-      : { ...view, state: { ok: true as const, value: planState } }
+      : { ...view, state: { is: 'Ok' as const, value: planState } }
   })
   return { ...decision, later: decide({ ...world, plans: written }) }
 }

@@ -43,9 +43,9 @@ function world({
   concurrency = 20,
 }: Given): ClusterState {
   const policy = aPolicy({ waves })
-  if (!policy.ok) throw new Error(policy.error)
+  if (policy.is === 'Failed') throw new Error(policy.error)
   const applying = nodes
-    .filter(({ record }) => record?.ok === true && record.record.work !== undefined)
+    .filter(({ record }) => record?.is === 'Ok' && record.record.work !== undefined)
     .map(({ name }) => name)
   const view = withPlanState(
     aPlan('p', { concurrency }, { annotations, status: { applying } }),

@@ -85,8 +85,8 @@ function onNode(
         [`draining uid-a ${CLAIMED} 1`, { wall: NOW.wall - 60_000, mono: NOW.mono - 60_000 }],
       ]),
       answers: new Map([
-        ...answers('drain', [['a', { at: now.mono, ok: true, value: view }]]),
-        ...answers('budgets', [['all', { at: now.mono, ok: true, value: budgets }]]),
+        ...answers('drain', [['a', { at: now.mono, is: 'Ok', value: view }]]),
+        ...answers('budgets', [['all', { at: now.mono, is: 'Ok', value: budgets }]]),
       ]),
     })(now)
 }
@@ -101,7 +101,7 @@ const withFailingPod = (isAddOn: boolean) => (now: Moment) => {
   const work = aWork(plan, { startedAt: CLAIMED, jobUID: 'uid-job', provenAt: CLAIMED, moved })
   return ready(plan, [aNode('a', { kubeletVersion: NEW, record: aRecord('a', { work }) })], {
     policy: { workloads: 'Protect', health: { onDegraded: 'Report' } },
-    answers: answers('workload', [[id, { at: now.mono, ok: true, value }]]),
+    answers: answers('workload', [[id, { at: now.mono, is: 'Ok', value }]]),
   })(now)
 }
 
@@ -146,7 +146,7 @@ export const OF_TAKEN_NODES: Cases = {
         timers: new Map([
           [`draining uid-a ${CLAIMED} 1`, { wall: NOW.wall - 60_000, mono: NOW.mono - 60_000 }],
         ]),
-        answers: answers('drain', [['a', { at: now.mono, ok: true, value: view as never }]]),
+        answers: answers('drain', [['a', { at: now.mono, is: 'Ok', value: view as never }]]),
       })(now)
     },
     says: /default\/web/,
@@ -207,9 +207,9 @@ export const OF_TAKEN_NODES: Cases = {
         policy: { drain: { volumeDetachTimeout: '30m' } },
         answers: new Map([
           ...answers('drain', [
-            ['a', { at: now.mono, ok: true, value: { pods: [], daemonSets: new Set() } }],
+            ['a', { at: now.mono, is: 'Ok', value: { pods: [], daemonSets: new Set() } }],
           ]),
-          ...answers('attachments', [['a', { at: now.mono, ok: true, value: ['pvc-1'] }]]),
+          ...answers('attachments', [['a', { at: now.mono, is: 'Ok', value: ['pvc-1'] }]]),
         ]),
       })(now),
     says: /pvc-1.*2026-03-02T12:29:50Z/,

@@ -54,7 +54,7 @@ export const OF_NODES: Cases = {
   NodeDeleting: { node: 'a', world: one({ deleting: true }), says: /node a is being deleted/ },
   RecordUnreadable: {
     node: 'a',
-    world: one({ record: { ok: false, error: 'not JSON' } }),
+    world: one({ record: { is: 'Failed', error: 'not JSON' } }),
     says: /drover\.io\/node-upgrade.*not JSON/,
   },
   HostnameMissing: {
@@ -146,7 +146,7 @@ export const OF_NODES: Cases = {
           answers: answers('crds', [
             [
               'rke2-snapshot-controller-crd v1.34.6+rke2r1>v1.34.5+rke2r1',
-              { at: now.mono, ok: false, error: 'forbidden', refused: true },
+              { at: now.mono, is: 'Failed', error: 'forbidden', refused: true },
             ],
           ]),
         },
@@ -181,7 +181,7 @@ export const OF_NODES: Cases = {
     world: (now) =>
       ready(plan, [aServer('a')], {
         policy: { etcdSnapshot: { policy: 'Require', maxAge: '24h' } },
-        answers: answers('snapshots', [['etcd', { at: now.mono, ok: true, value: [] }]]),
+        answers: answers('snapshots', [['etcd', { at: now.mono, is: 'Ok', value: [] }]]),
       })(now),
     says: /no etcd snapshot from the last/,
   },
@@ -296,12 +296,12 @@ export const OF_NODES: Cases = {
               'a',
               {
                 at: now.mono,
-                ok: true,
+                is: 'Ok',
                 value: { pods: [aPod('web', 'a')], daemonSets: new Set() },
               },
             ],
           ]),
-          ...answers('budgets', [['all', { at: now.mono, ok: true, value: [aBudget('web')] }]]),
+          ...answers('budgets', [['all', { at: now.mono, is: 'Ok', value: [aBudget('web')] }]]),
         ]),
       })(now),
     says: /default\/web/,
@@ -343,7 +343,7 @@ export const OF_NODES: Cases = {
         lock: JSON.stringify(lock),
         owners: 1,
       }
-      const seen = answers('kured', [['lock', { at: now.mono, ok: true, value: kured }]])
+      const seen = answers('kured', [['lock', { at: now.mono, is: 'Ok', value: kured }]])
       return ready(plan, [aNode('a')], { policy: { coordinate: { kured: true } }, answers: seen })(
         now,
       )

@@ -53,7 +53,7 @@ const withBrokenDNS =
     const health = { target: 'v1.33.4-rke2r1', baseline: {}, retrySeen: '', ...times, ...more }
     return ready(withPlanState(aPlan('p'), { health }), [a], {
       policy: { health: { onDegraded: 'Stop' } },
-      answers: answers('addOns', [['', { at: now.mono, ok: true, value: { faults: [DNS] } }]]),
+      answers: answers('addOns', [['', { at: now.mono, is: 'Ok', value: { faults: [DNS] } }]]),
     })(now)
   }
 
@@ -95,7 +95,7 @@ const gate = {
   },
 }
 const unmet = {
-  kind: 'verdict',
+  is: 'verdict',
   met: false,
   message: 'ConfigMap x/y: .data.ok is no, not yes',
 } as const
@@ -103,7 +103,7 @@ const STEP = 'https://update.rke2.io/v1-release/channels/v1.32'
 
 const CHANNEL = 'https://c.example/stable'
 const TAG = 'v1.33.4-rke2r1'
-const released = answers('channel', [[CHANNEL, { at: NOW.mono, ok: true, value: TAG }]])
+const released = answers('channel', [[CHANNEL, { at: NOW.mono, is: 'Ok', value: TAG }]])
 
 function following(sighting: object = {}): KnownPlan {
   const channel = {
@@ -113,7 +113,7 @@ function following(sighting: object = {}): KnownPlan {
   }
   return {
     ...aPlan('p', { version: undefined, channel: CHANNEL } as never),
-    state: { ok: true, value: { v: 1, adopt: [], channel } },
+    state: { is: 'Ok', value: { v: 1, adopt: [], channel } },
   }
 }
 
@@ -163,7 +163,7 @@ export const OF_PLANS: Cases = {
     says: /channel/,
   },
   MemoryUnreadable: {
-    world: ready({ ...aPlan('p'), state: { ok: false, error: 'not JSON' } }, [a]),
+    world: ready({ ...aPlan('p'), state: { is: 'Failed', error: 'not JSON' } }, [a]),
     says: /drover\.io\/rollout.*not JSON/,
   },
   Paused: {
@@ -216,7 +216,7 @@ export const OF_PLANS: Cases = {
     world: ready(
       {
         ...aPlan('p', { nodeSelector: { matchLabels: { role: 'server' } } }),
-        state: { ok: true, value: { v: 1, adopt: [], step: { version: 'v1.31.9-rke2r1' } } },
+        state: { is: 'Ok', value: { v: 1, adopt: [], step: { version: 'v1.31.9-rke2r1' } } },
       },
       ['s1', 's2', 's3'].map((name) =>
         aServer(name, { kubeletVersion: 'v1.31.9+rke2r1', labels: { role: 'server' } }),
@@ -224,7 +224,7 @@ export const OF_PLANS: Cases = {
       {
         policy: { versionPath: { stepThroughMinors: true } },
         answers: answers('channel', [
-          [STEP, { at: NOW.mono, ok: false, error: '502 Bad Gateway' }],
+          [STEP, { at: NOW.mono, is: 'Failed', error: '502 Bad Gateway' }],
         ]),
       },
     ),
@@ -279,7 +279,7 @@ export const OF_PLANS: Cases = {
         answers: answers('dryRun', [
           [
             `${PLAN}/${HASH}/1`,
-            { at: now.mono, ok: false, error: 'violates PodSecurity', refused: true },
+            { at: now.mono, is: 'Failed', error: 'violates PodSecurity', refused: true },
           ],
         ]),
       })(now),
@@ -289,7 +289,7 @@ export const OF_PLANS: Cases = {
     world: (now) =>
       ready(aPlan('p'), [a], {
         answers: answers('dryRun', [
-          [`${PLAN}/${HASH}/1`, { at: now.mono, ok: false, error: 'no answer in time' }],
+          [`${PLAN}/${HASH}/1`, { at: now.mono, is: 'Failed', error: 'no answer in time' }],
         ]),
       })(now),
     says: /no answer in time/,

@@ -79,7 +79,7 @@ export function watch({
   const stoodSince = new Map<string, number>()
   const seen = new Map<
     string,
-    { readonly at: number; readonly ok: true; readonly value: GateSeen }
+    { readonly at: number; readonly is: 'Ok'; readonly value: GateSeen }
   >()
   for (let pass = 0; pass < PASSES; pass++) {
     const now = { wall: NOW.wall + pass * everyMs, mono: NOW.mono + pass * everyMs }
@@ -104,7 +104,7 @@ export function watch({
     if (gates !== undefined)
       for (const question of decision.questions)
         if (question.kind === 'gate')
-          seen.set(questionKey(question), { at: now.mono, ok: true, value: gates })
+          seen.set(questionKey(question), { at: now.mono, is: 'Ok', value: gates })
     const report = decision.reports.get(plan)
     const standing = [
       ...(report?.blockers ?? []).map(({ reason }) => stands(reason, undefined)),
@@ -180,7 +180,7 @@ function written(
         } as PlanView)
   return {
     ...view,
-    ...(planState === undefined ? {} : { state: { ok: true as const, value: planState } }),
+    ...(planState === undefined ? {} : { state: { is: 'Ok' as const, value: planState } }),
     plan: { ...view.plan, status: status ?? view.plan.status },
   }
 }

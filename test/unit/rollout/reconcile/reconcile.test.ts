@@ -143,7 +143,7 @@ test('work is orphaned when its Plan is gone; in another namespace only when a r
   const orphaned = (plan: string, planUID: string, deleted?: boolean) => {
     const given = answers(
       'planDeleted',
-      deleted === undefined ? [] : [[`${plan} ${planUID}`, { at: 0, ok: true, value: deleted }]],
+      deleted === undefined ? [] : [[`${plan} ${planUID}`, { at: 0, is: 'Ok', value: deleted }]],
     )
     const pass = createReconcile(
       aWorld({ plans: [aPlan('p'), theirs('idle'), theirs('busy', ['a'])], answers: given }),
@@ -175,7 +175,7 @@ test('a deleted Plan of another namespace has no slots, unless SUC may be upgrad
       namespace: 'other',
       key: 'other/q',
     }
-    const given = answers('planDeleted', [['other/q uid-q', { at: 0, ok: true, value: deleted }]])
+    const given = answers('planDeleted', [['other/q uid-q', { at: 0, is: 'Ok', value: deleted }]])
     return [...createReconcile(aWorld({ plans: [view], answers: given })).slots(view.key)]
   }
   expect([slots(false, true), slots(true, true), slots(true, false)]).toEqual([['a'], [], ['a']])

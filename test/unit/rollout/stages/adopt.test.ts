@@ -32,12 +32,12 @@ const left = (
   spec: Parameters<typeof aPlan>[1] = {},
 ): KnownPlan => ({
   ...aPlan('p', spec, { status: { applying: [...names] } }),
-  state: { ok: true, value: { v: 1, adopt: [...names] } },
+  state: { is: 'Ok', value: { v: 1, adopt: [...names] } },
 })
 /** The Plan's state after the nodes have been looked at. */
 const forgotten = (applying: readonly string[]): KnownPlan => ({
   ...left(applying),
-  state: { ok: true, value: { v: 1, adopt: [] } },
+  state: { is: 'Ok', value: { v: 1, adopt: [] } },
 })
 const leftCordoned = (name: string): Partial<NodeView> => ({
   unschedulable: true,
@@ -78,8 +78,8 @@ function adopted(given: Given) {
   const { rollout, node, pass } = passOf(given)
   const { slot, progress: standing } = adopt(rollout, node, pass)
   const done = pass.decision().steps.flatMap(({ actions }) => actions)
-  const record = done.flatMap((action) => (action.do === 'patchNode' ? [action.record] : []))[0]
-  return { slot, phase: standing?.phase, does: done.map((action) => action.do), record }
+  const record = done.flatMap((action) => (action.is === 'patchNode' ? [action.record] : []))[0]
+  return { slot, phase: standing?.phase, does: done.map((action) => action.is), record }
 }
 
 describe('the Job of SUC on the node', () => {

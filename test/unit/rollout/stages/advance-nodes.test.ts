@@ -45,7 +45,7 @@ interface Given {
 
 function walked({ view = plan, node = {}, world = {} }: Given) {
   const drained = answers('drain', [
-    ['a', { at: NOW.mono, ok: true, value: { pods: [], daemonSets: new Set<string>() } }],
+    ['a', { at: NOW.mono, is: 'Ok', value: { pods: [], daemonSets: new Set<string>() } }],
   ])
   const pass = createReconcile(
     aWorld({ plans: [view, other], nodes: [aNode('a', node)], answers: drained, ...world }),
@@ -67,7 +67,7 @@ function walked({ view = plan, node = {}, world = {} }: Given) {
             ? 'kept'
             : 'free',
     says: report && [report.phase, ...report.blockers.map(({ reason }) => reason)],
-    does: pass.decision().steps.flatMap(({ actions }) => actions.map((action) => action.do)),
+    does: pass.decision().steps.flatMap(({ actions }) => actions.map((action) => action.is)),
     wakes: pass.decision().wakeAt,
     free: pass.slots(view.key).size === 0,
   }
@@ -116,7 +116,7 @@ describe('a slot is given back', () => {
 describe('a slot is kept', () => {
   test('while the node is worked on, and while its record cannot be read', () => {
     expect(slot({ node: record({ work: aWork(plan) }) })).toBe('kept')
-    expect(walked({ node: { record: { ok: false, error: 'not JSON' } } })).toMatchObject({
+    expect(walked({ node: { record: { is: 'Failed', error: 'not JSON' } } })).toMatchObject({
       slot: 'kept',
       says: ['Pending', 'RecordUnreadable'],
       does: [],
@@ -134,7 +134,7 @@ describe('a slot is kept', () => {
   })
 
   test('for what SUC has left, also while another Plan works on it', () => {
-    const left = { ...plan, state: { ok: true as const, value: { v: 1 as const, adopt: ['a'] } } }
+    const left = { ...plan, state: { is: 'Ok' as const, value: { v: 1 as const, adopt: ['a'] } } }
     expect(walked({ view: left, node: record({ work: aWork(other) }) })).toMatchObject({
       slot: 'kept',
       says: ['Pending', 'NodeBusy'],

@@ -23,7 +23,7 @@ const ago = (ms: number) => new Date(NOW.wall - ms).toISOString()
 const idle = (ms: number) => ({ idle: { since: ago(ms), pods: 0 } })
 const gone = (...pods: PodView[]): Answer<'job'> => ({
   at: NOW.mono,
-  ok: true,
+  is: 'Ok',
   value: { state: 'Gone', pods },
 })
 
@@ -110,11 +110,11 @@ test('a pod that runs resets the time', () => {
 
 test('nothing is concluded from a failed read, or while the Job exists', () => {
   const read = (answer: Answer<'job'>) => visit({ work: idle(600_000), read: answer })
-  expect(read({ at: 0, ok: false, error: 'timeout' })).toEqual({
+  expect(read({ at: 0, is: 'Failed', error: 'timeout' })).toEqual({
     says: "cannot read the node's upgrade Job: timeout",
     patches: [],
   })
-  expect(read({ at: 0, ok: true, value: { state: 'Exists', pods: [] } })).toEqual({
+  expect(read({ at: 0, is: 'Ok', value: { state: 'Exists', pods: [] } })).toEqual({
     says: undefined,
     patches: [],
   })
@@ -122,7 +122,7 @@ test('nothing is concluded from a failed read, or while the Job exists', () => {
 
 test('an upgraded node is verified at once only if its Job is known to be gone', () => {
   const given = { node: aNode('a', { kubeletVersion: NEW }), work: idle(0) }
-  const read: Answer<'job'> = { at: NOW.mono, ok: true, value: { state: 'Unknown', pods: [] } }
+  const read: Answer<'job'> = { at: NOW.mono, is: 'Ok', value: { state: 'Unknown', pods: [] } }
   expect(visit(given).says).toBeUndefined()
   expect(visit({ ...given, read }).says).toBe(
     'monitoring the node for 120 s after the last upgrade pod ended',

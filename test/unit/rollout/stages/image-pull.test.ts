@@ -162,14 +162,14 @@ test('one dry run of the apply pod counts for all nodes; it is repeated before i
   }
   const at = NOW.mono
   expect(tried()).toEqual([false, Number.POSITIVE_INFINITY, undefined])
-  expect(tried({ at, ok: true, value: true })).toEqual([true, undefined, undefined])
-  expect(tried({ at: at - 2_700_000, ok: true, value: true })).toEqual([true, 2_700_000, undefined])
-  expect(tried({ at, ok: false, error: 'no' })).toEqual([
+  expect(tried({ at, is: 'Ok', value: true })).toEqual([true, undefined, undefined])
+  expect(tried({ at: at - 2_700_000, is: 'Ok', value: true })).toEqual([true, 2_700_000, undefined])
+  expect(tried({ at, is: 'Failed', error: 'no' })).toEqual([
     false,
     60_000,
     'cannot check the upgrade pod with a dry run: no',
   ])
-  expect(tried({ at, ok: false, error: 'no', refused: true })).toEqual([
+  expect(tried({ at, is: 'Failed', error: 'no', refused: true })).toEqual([
     false,
     60_000,
     'the API server rejects the upgrade pod: no',

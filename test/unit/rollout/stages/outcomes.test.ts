@@ -74,9 +74,9 @@ function ends(
   if (rollout === undefined) throw new Error('no rollout')
   end({ rollout, node, work, pass })
   const done = pass.decision().steps.flatMap(({ actions }) => actions)
-  const [patch] = done.flatMap((action) => (action.do === 'patchNode' ? [action] : []))
+  const [patch] = done.flatMap((action) => (action.is === 'patchNode' ? [action] : []))
   if (patch === undefined) throw new Error('no PATCH')
-  return { patch, lifts: patch.unschedulable === false, does: done.map((action) => action.do) }
+  return { patch, lifts: patch.unschedulable === false, does: done.map((action) => action.is) }
 }
 
 describe('a node that is done', () => {
@@ -184,7 +184,7 @@ test('a node that is given back is uncordoned, and the event says whether it was
         said = pass
           .decision()
           .steps.flatMap(({ actions }) =>
-            actions.flatMap((action) => (action.do === 'event' ? [action.message] : [])),
+            actions.flatMap((action) => (action.is === 'event' ? [action.message] : [])),
           )
           .join()
       },

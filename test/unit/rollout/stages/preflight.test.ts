@@ -104,7 +104,7 @@ test.each<[string, Given]>([
 ])('a node is given back when %s', (why, given) => {
   const { stands, done } = visited(requireClaimWanted, given)
   expect(stands).toEqual(['Pending'])
-  expect(done.map((action) => action.do)).toEqual(['patchNode', 'event'])
+  expect(done.map((action) => action.is)).toEqual(['patchNode', 'event'])
   expect(done[1]).toMatchObject({
     reason: 'BackedOut',
     message: `Plan system-upgrade/p: node released before its upgrade started: ${why}`,
@@ -138,7 +138,7 @@ test('the guards are asked again before the cordon: an etcd member may have gone
       node: server,
       others: [aNode('b', { ...server, ready })],
     })
-    return [stands?.[1], done.map((action) => action.do)]
+    return [stands?.[1], done.map((action) => action.is)]
   }
   expect(cordons('True')).toEqual([undefined, ['patchNode']])
   expect(cordons('Unknown')).toEqual([
@@ -170,7 +170,7 @@ describe('the prepare Job', () => {
       ),
     })
   const does = ({ done, stands }: ReturnType<typeof run>) => [
-    ...done.map((action) => action.do),
+    ...done.map((action) => action.is),
     stands?.[1],
   ]
 
@@ -222,7 +222,7 @@ describe('the prepare Job', () => {
         )
       expect(after(899_999)).toMatchObject({ stands: ['Preflight', message], done: [] })
       expect(after(900_000).done).toContainEqual(
-        expect.objectContaining({ do: 'event', reason: 'PrepareFailed' }),
+        expect.objectContaining({ is: 'event', reason: 'PrepareFailed' }),
       )
     })
 
@@ -256,7 +256,7 @@ describe('the prepare Job', () => {
     })
     const failure = (given: ReturnType<typeof run>) =>
       given.done.flatMap((action) =>
-        action.do === 'patchNode' ? [action.record.past?.[view.key]] : [],
+        action.is === 'patchNode' ? [action.record.past?.[view.key]] : [],
       )
     const text = `Job system-upgrade/${NAME} failed`
     expect(

@@ -97,7 +97,7 @@ export function outcome(stage: Stage<StartedUpgrade>, given: Given) {
   const { steps, wakeAt } = pass.decision()
   const [failure] = steps
     .flatMap(({ actions }) => actions)
-    .flatMap((action) => (action.do === 'patchNode' ? (action.record.past?.[P] ?? []) : []))
+    .flatMap((action) => (action.is === 'patchNode' ? (action.record.past?.[P] ?? []) : []))
   return failure === undefined
     ? { progress: standing, left: wakeAt === undefined ? undefined : wakeAt - NOW.mono }
     : `${failure.reason}: ${failure.message}`

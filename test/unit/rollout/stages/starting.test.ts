@@ -73,7 +73,7 @@ function starts(given: Given) {
   const done = pass.decision().steps.flatMap(({ actions }) => actions)
   return {
     done,
-    does: done.map((action) => action.do),
+    does: done.map((action) => action.is),
     says: standing?.blockers.map(({ message }) => message),
   }
 }
@@ -112,7 +112,7 @@ describe('the heartbeats of the other etcd members', () => {
   })
 
   test('the record says when the wait for them began', () => {
-    const patch = starts(afterWaiting(0)).done.find((action) => action.do === 'patchNode')
+    const patch = starts(afterWaiting(0)).done.find((action) => action.is === 'patchNode')
     expect(Date.parse(patch?.record.work?.clearedAt ?? '')).toBe(NOW.wall - 30_000)
   })
 })
@@ -185,7 +185,7 @@ describe('an apply Job', () => {
       { record: { work: { server: { bootID: 'boot-1' } } } },
     ])
     const warned = (...others: string[]) =>
-      server(...others).done.flatMap((action) => (action.do === 'event' ? [action.reason] : []))
+      server(...others).done.flatMap((action) => (action.is === 'event' ? [action.reason] : []))
     expect([warned(), warned('b'), warned('b', 'c')]).toEqual([
       ['EtcdNotRedundant', 'UpgradeStarted'],
       ['EtcdNotRedundant', 'UpgradeStarted'],
@@ -195,7 +195,7 @@ describe('an apply Job', () => {
 
   test('that waits for a guard is removed, because its deadline runs, and so is one that has waited for a minute', () => {
     expect(starts({ node: aNode('a', { hold: 'true' }), job: made }).done).toEqual([
-      { do: 'deleteJob', job: expect.anything(), resourceVersion: '1' },
+      { is: 'deleteJob', job: expect.anything(), resourceVersion: '1' },
     ])
     const after = (ms: number) => {
       const since = new Map([
@@ -277,7 +277,7 @@ test('a start that was recorded, but not carried out, is taken back when a guard
       { ...rest, work: started, pods: given.pods ?? [], key: 'k', since: 0 },
       pass,
     )
-    return pass.decision().steps.flatMap(({ actions }) => actions.map((action) => action.do))
+    return pass.decision().steps.flatMap(({ actions }) => actions.map((action) => action.is))
   }
   const node = aNode('a', { hold: 'true' })
   expect([back({ node }), back({})]).toEqual([['deleteJob', 'patchNode'], []])
@@ -294,7 +294,7 @@ test('a start that was recorded, but not carried out, is taken back when a guard
 describe('the work of an upgrade that starts', () => {
   const workAfter = (given: Given) =>
     starts({ job: made, ...given }).done.flatMap((action) =>
-      action.do === 'patchNode' ? (action.record.work ?? []) : [],
+      action.is === 'patchNode' ? (action.record.work ?? []) : [],
     )
 
   test('has the current boot ID only if the claim required a reboot', () => {

@@ -47,7 +47,7 @@ function after(ms: number, ending: JobView['ending'], ready: NodeView['ready']) 
   )
   const patch = pass
     .decision()
-    .steps.flatMap(({ actions }) => actions.filter((action) => action.do === 'patchNode'))[0]
+    .steps.flatMap(({ actions }) => actions.filter((action) => action.is === 'patchNode'))[0]
   return patch?.record.past?.[plan.key]?.reason ?? standing?.blockers[0]?.message
 }
 

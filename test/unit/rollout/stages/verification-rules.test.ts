@@ -302,7 +302,7 @@ test('the end of the log of its last pod is kept with the failure, if it can be 
     { createdAt: 3 },
   ]
   const log = (
-    answer: { ok: true; value: string } | { ok: false; error: string; refused?: boolean },
+    answer: { is: 'Ok'; value: string } | { is: 'Failed'; error: string; refused?: boolean },
   ) =>
     outcome(failIfOverdue, {
       pods,
@@ -311,13 +311,13 @@ test('the end of the log of its last pod is kept with the failure, if it can be 
   expect(outcome(failIfOverdue, { pods })).toMatchObject({
     progress: { blockers: [{ message: 'reading the log of pod pod-1' }] },
   })
-  expect(log({ ok: false, error: 'timeout' })).toBe(
+  expect(log({ is: 'Failed', error: 'timeout' })).toBe(
     'JobFailed: timed out verifying the upgrade of node a',
   )
-  expect(log({ ok: false, error: '403', refused: true })).toBe(
+  expect(log({ is: 'Failed', error: '403', refused: true })).toBe(
     "JobFailed: timed out verifying the upgrade of node a; cannot read the pod's log: 403",
   )
-  expect(log({ ok: true, value: 'x' })).toBe('JobFailed: timed out verifying the upgrade of node a')
+  expect(log({ is: 'Ok', value: 'x' })).toBe('JobFailed: timed out verifying the upgrade of node a')
   expect(outcome(failIfOverdue, { pods, node: { ready: 'False' } })).toBe(
     'NodeNotReady: node a did not become Ready in time',
   )
@@ -334,7 +334,7 @@ describe('while the node has not proven itself', () => {
     })
     const standing = requireUpgraded(started, pass)
     const done = pass.decision().steps.flatMap(({ actions }) => actions)
-    return { does: done.map((action) => action.do), says: standing?.blockers[0]?.message, done }
+    return { does: done.map((action) => action.is), says: standing?.blockers[0]?.message, done }
   }
   const job = { complete: false }
 
@@ -425,7 +425,7 @@ describe('a node at the target', () => {
   const verified = (given: Given) => {
     const { started, pass } = begun({ ...given, work: { startedAt: ago(0), ...given.work } })
     const standing = requireVerified(started, pass)
-    const does = pass.decision().steps.flatMap(({ actions }) => actions.map((action) => action.do))
+    const does = pass.decision().steps.flatMap(({ actions }) => actions.map((action) => action.is))
     return [...does, standing?.blockers[0]?.message]
   }
 
@@ -720,7 +720,7 @@ describe('the record of a failure', () => {
 
   test("contains the pod's log", () => {
     const world = {
-      answers: answers('log', [['uid-pod-0', { at: 0, ok: true, value: 'disk full' }]]),
+      answers: answers('log', [['uid-pod-0', { at: 0, is: 'Ok', value: 'disk full' }]]),
     }
     expect(failureOf({ pods: [{ ranContainer: true }], world })).toMatchObject({ log: 'disk full' })
   })
@@ -824,13 +824,13 @@ describe('the cause of a failure, after the Job has failed', () => {
       pods,
     })
     // Only the log of the last pod has been read.
-    const log = { ok: true, value: '', at: NOW.mono }
+    const log = { is: 'Ok', value: '', at: NOW.mono }
     const ask = (_: string, uid: string) => (uid === started.pods.at(-1)?.uid ? log : undefined)
     const report = failIfOverdue(started, Object.assign(pass, { ask }))
     const [failure] = pass
       .decision()
       .steps.flatMap(({ actions }) => actions)
-      .flatMap((action) => (action.do === 'patchNode' ? (action.record.past?.[P] ?? []) : []))
+      .flatMap((action) => (action.is === 'patchNode' ? (action.record.past?.[P] ?? []) : []))
     return failure === undefined ? report?.blockers[0]?.message : [failure.reason, failure.cause]
   }
 

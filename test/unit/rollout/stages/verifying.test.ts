@@ -65,7 +65,7 @@ test('the network probe starts while the node still has to stay Ready', () => {
     world: {
       plans: [aPlan('p', {}, { status: { applying: ['a'] } })],
       settings: { ...settings, superviseImage: 'drover' },
-      answers: answers('dnsPods', [['', { at: NOW.mono, ok: true, value: [] }]]),
+      answers: answers('dnsPods', [['', { at: NOW.mono, is: 'Ok', value: [] }]]),
     },
   })
   expect(decision.message).toBe(STAY_READY)

@@ -160,11 +160,11 @@ describe('the conditions of a Plan', () => {
     expect(
       said(waiting([{ type: 'LatestResolved', status: 'False' }]), [aNode('a')])['LatestResolved'],
     ).toBe('Unknown Resolving: waiting for the channel server to respond')
-    const answer = (found: { ok: true; value: string } | { ok: false; error: string }) => ({
+    const answer = (found: { is: 'Ok'; value: string } | { is: 'Failed'; error: string }) => ({
       answers: answers('channel', [[url, { at: NOW.mono, ...found }]]),
     })
     expect(
-      said(waiting(), [aNode('a')], answer({ ok: false, error: '502' }))['LatestResolved'],
+      said(waiting(), [aNode('a')], answer({ is: 'Failed', error: '502' }))['LatestResolved'],
     ).toBe(`False Error: cannot resolve channel ${url}: 502`)
     // What was resolved before stays in the status.
     expect(statusOf(waiting(), [aNode('a')])).toMatchObject({

@@ -99,7 +99,7 @@ test('a Plan that is not valid, and one whose version cannot be resolved, warn, 
   expect(again).toEqual([])
   const url = 'https://c.example/stable'
   const failing = aPlan('p', { version: '', channel: url })
-  const failed = answers('channel', [[url, { at: NOW.mono, ok: false, error: '502' }]])
+  const failed = answers('channel', [[url, { at: NOW.mono, is: 'Failed', error: '502' }]])
   expect(events(failing, [aNode('a')], { answers: failed })).toEqual([
     [VALID, `Warning ResolveFailed: cannot resolve channel ${url}: 502`],
     [],

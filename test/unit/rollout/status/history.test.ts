@@ -44,7 +44,7 @@ test('a failed node keeps the times of its attempt, until it is taken again', ()
 test('an attempt after a failure has its own times', () => {
   const plan = aPlan('p', {}, { status: { history: [taken], applying: ['a'] } })
   const { record } = aFailed(plan, 'a')
-  const past = record?.ok === true ? record.record.past : undefined
+  const past = record?.is === 'Ok' ? record.record.past : undefined
   const again = aNode('a', {
     record: aRecord('a', {
       past: past ?? {},

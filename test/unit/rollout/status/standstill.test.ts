@@ -84,7 +84,7 @@ test('drains that are given up and begun again are no progress', () => {
     nodeUID: 'uid-a',
     blocked: { [view.key]: { ...entry, retrySeen: '', generation: 1 } },
   } as const
-  const node = aNode('a', { record: { ok: true, record } })
+  const node = aNode('a', { record: { is: 'Ok', record } })
   expect(
     stalled(aWorld({ plans: [view], nodes: [node], ...pulledAndTried([view], [node]) }), 2),
   ).toMatch(/^True DrainPutOff/)

@@ -34,7 +34,7 @@ describe('while the cluster cannot be read', () => {
     reportRefusal(aWorld({ plans, ...more } as Parameters<typeof aWorld>[0]))
       .flatMap(({ actions: each }) => each)
       .flatMap((action) =>
-        action.do === 'writeStatus' ? [action.status as Partial<PlanStatus>] : [],
+        action.is === 'writeStatus' ? [action.status as Partial<PlanStatus>] : [],
       )
   const refusal = (endedBy: 'person' | 'cluster'): Partial<ClusterState> => ({
     refusal: { message: 'nodes is forbidden', endedBy },
@@ -140,7 +140,7 @@ test('while the cluster cannot be read, an empty status.applying still gets a no
       reportRefusal(
         aWorld({ plans, nodes: [aNode('a')], refusal: { message: 'x', endedBy: 'cluster' } }),
       )[0]?.actions ?? []
-    return write?.do === 'writeStatus' ? write.status.queued : 'nothing'
+    return write?.is === 'writeStatus' ? write.status.queued : 'nothing'
   }
   expect(queued({ latestHash: 'h' })).toBe('a')
   expect([queued({ latestHash: 'h', applying: ['b'] }), queued({ latestHash: '' })]).toEqual([

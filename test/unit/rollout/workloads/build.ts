@@ -41,7 +41,7 @@ export const aWorkload = (
   pods: readonly WorkloadPod[],
   more: Partial<PresentWorkload> = {},
 ): PresentWorkload => ({
-  state: 'Present',
+  is: 'Present',
   ref: { namespace: 'default', name: 'web', uid: 'uid-web' },
   desired: pods.length,
   isAddOn: false,

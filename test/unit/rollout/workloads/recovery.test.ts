@@ -61,7 +61,7 @@ const moved = (pods: readonly WorkloadPod[], more: Partial<PresentWorkload> = {}
 describe('the replacements', () => {
   const stateOf = (setup: Setup) =>
     inReconcile({ ...setup, lastedMs: 10_000 }, (_, reconcile) => tallyOf(WEB, reconcile)).result
-      ?.replacements.are
+      ?.replacements.is
   const terminating = (name: string) => aReplica(name, { condition: { is: 'Terminating' } })
   const brokenBefore = aReplica('b1', { ...FAILING, createdAt: 1 })
 

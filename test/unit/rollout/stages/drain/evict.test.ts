@@ -70,8 +70,8 @@ function reconcile(given: Given, since: ReadonlyMap<string, typeof NOW>) {
     timers: since,
     policies: policy === undefined ? [] : [aPolicy({ drain: policy })],
     answers: new Map([
-      ...answers('drain', [['a', { at: NOW.mono, ok: true, value: listed }]]),
-      ...answers('budgets', [['all', { at: NOW.mono, ok: true, value: budgets }]]),
+      ...answers('drain', [['a', { at: NOW.mono, is: 'Ok', value: listed }]]),
+      ...answers('budgets', [['all', { at: NOW.mono, is: 'Ok', value: budgets }]]),
     ]),
     observed: {
       evictions: new Map(
@@ -98,7 +98,7 @@ function reconcile(given: Given, since: ReadonlyMap<string, typeof NOW>) {
     found,
     facts: pass.decision().timers,
     done,
-    does: done.map((action) => action.do),
+    does: done.map((action) => action.is),
     says: 'blockers' in found ? found.blockers.map(({ message }) => message) : found,
     polls,
   }
@@ -124,7 +124,7 @@ describe('a drain', () => {
         drain: { disableEviction: true, gracePeriod: 7 },
         budgets: [aBudget('web')],
       }).done,
-    ).toMatchObject([{ do: 'deletePod', graceSeconds: 7 }])
+    ).toMatchObject([{ is: 'deletePod', graceSeconds: 7 }])
     expect(drains({ pods: [web] }).done[0]).not.toHaveProperty('graceSeconds')
   })
 

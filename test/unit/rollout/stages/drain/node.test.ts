@@ -21,7 +21,7 @@ test('the pods of a drained node are read again only after a minute', () => {
   const node = aNode('a', { unschedulable: true, cordonOwner: 'drover', record })
   const empty = {
     at: NOW.mono,
-    ok: true,
+    is: 'Ok',
     value: { pods: [], daemonSets: new Set<string>() },
   } as const
   const world = aWorld({
@@ -57,7 +57,7 @@ test('skipWaitForDeleteTimeout counts from when the pod was first seen terminati
   const looked = (afterMs: number): readonly string[] => {
     const now = { wall: NOW.wall + afterMs, mono: NOW.mono + afterMs }
     const seen = answers('drain', [
-      ['a', { at: now.mono, ok: true, value: { pods: [going], daemonSets: new Set() } }],
+      ['a', { at: now.mono, is: 'Ok', value: { pods: [going], daemonSets: new Set() } }],
     ])
     const since = new Map([['podTerminating web-1', NOW]])
     const world = aWorld({

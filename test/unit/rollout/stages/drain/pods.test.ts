@@ -91,7 +91,7 @@ function judge(
     daemonSetExists: () => daemonSets,
     terminatingMs: goingMs,
   })
-  if (!made.ok) throw new Error(made.error)
+  if (made.is === 'Failed') throw new Error(made.error)
   return made.verdicts
 }
 
@@ -225,7 +225,7 @@ describe('filterPods', () => {
       daemonSetExists: () => true,
       terminatingMs: goingMs,
     })
-    expect(made).toEqual({ ok: false, error: '"Near" is not a valid label selector operator' })
+    expect(made).toEqual({ is: 'Failed', error: '"Near" is not a valid label selector operator' })
   })
 
   test('names the pods for each reason to refuse', () => {
@@ -315,16 +315,16 @@ describe('options', () => {
     ['15m', 900_000],
     ['1ns', 1],
   ])('timeout %s is %s ms', (timeout, ms) => {
-    expect(drainTimeoutMs(timeout === undefined ? {} : { timeout })).toEqual({ ok: true, ms })
+    expect(drainTimeoutMs(timeout === undefined ? {} : { timeout })).toEqual({ is: 'Ok', ms })
   })
 
   test('an invalid or negative timeout is an error', () => {
     expect(drainTimeoutMs({ timeout: 'whenever' })).toEqual({
-      ok: false,
+      is: 'Failed',
       error: 'spec.drain.timeout: time: invalid duration "whenever"',
     })
     expect(drainTimeoutMs({ timeout: -1 })).toEqual({
-      ok: false,
+      is: 'Failed',
       error: 'spec.drain.timeout is negative',
     })
   })

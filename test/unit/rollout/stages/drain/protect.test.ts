@@ -95,8 +95,8 @@ describe('before the first eviction', () => {
   })
 
   test.each<[WorkloadView, string[]]>([
-    [{ state: 'Gone' }, []],
-    [{ state: 'Forbidden', why: 'no role' }, ['WorkloadNotProtected']],
+    [{ is: 'Gone' }, []],
+    [{ is: 'Forbidden', why: 'no role' }, ['WorkloadNotProtected']],
   ])('a workload that is %j holds no pod, with the warnings %j', (view, events) => {
     expect(drain({ web, answers: workloadReads({ [WEB]: view }) })).toMatchObject({
       evicts: ['a1'],
@@ -172,7 +172,7 @@ describe('the only pod of a workload', () => {
   })
 
   test('is left alone while the budgets cannot be read', () => {
-    const unread = answers('budgets', [['all', { at: NOW.mono, ok: false, error: 'timeout' }]])
+    const unread = answers('budgets', [['all', { at: NOW.mono, is: 'Failed', error: 'timeout' }]])
     expect(drain({ web: aWorkload([a]), answers: unread })).toMatchObject({
       does: [],
       waitsFor: 'WaitingForWorkload',

@@ -36,7 +36,7 @@ function said(oldestFirst: readonly Partial<PodView>[], options: Options = {}): 
   const pods = oldestFirst
     .toReversed()
     .map((pod, index) => aPulled('pod', 'a', { ...pod, createdAt: NOW.wall - ageMs - index }))
-  const read = answers('log', [['pod', { at: NOW.mono, ok: true, value: log }]])
+  const read = answers('log', [['pod', { at: NOW.mono, is: 'Ok', value: log }]])
   const { reason, message } = withPodFailures(
     blocker('Upgrading', 'running'),
     { role: 'upgrade', rollout: undefined, node: aNode('a', { ready }), pods },

@@ -1,0 +1,46 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import { expect, test } from '@jest/globals'
+import { taggedUnionsIn } from './union-tags.ts'
+
+/** Their tags are released. So are those of the stored unions, which zod schemas declare. */
+const SERIALIZED = [
+  // `drover check -o json` prints these.
+  'api/releases/reversibility.ts: OneWayReason by kind',
+  'api/releases/reversibility.ts: Reversibility by kind',
+  'commands/check/result.ts: ProtectionStatement by mode',
+]
+
+/** Their tag is a question that its value answers, as in `open: true`. */
+const ANSWERS = [
+  'api/reasons/traits.ts: Traits by endedBy',
+  'commands/check/certificate-events.ts: Report by says',
+  'commands/install/runtime.ts: Source by from',
+  'payload/prechecks/cgroup-v1.ts: Verdict by starts',
+  'rollout/guards/kured.ts: Lock by holder',
+  'rollout/policy/calendar.ts: Opening by open',
+  'rollout/stages/drain/filters.ts: DrainVerdict by action',
+  'rollout/stages/drain/precheck.ts: DrainPrecheck by drains',
+  'rollout/workloads/pace.ts: NextMove by next',
+]
+
+test('a union in src is tagged with `is`, unless it is listed here', () => {
+  const others = readdirSync('src', { recursive: true, encoding: 'utf8' })
+    .filter((file) => file.endsWith('.ts'))
+    .flatMap((file) =>
+      taggedUnionsIn(readFileSync(`src/${file}`, 'utf8'))
+        .filter(({ tags }) => !tags.includes('is'))
+        .map(({ name, tags }) => `${file}: ${name} by ${tags.join(', ')}`),
+    )
+
+  expect(others.toSorted()).toEqual([...SERIALIZED, ...ANSWERS].toSorted())
+})
+
+test.each([
+  ["type A = { kind: 'a' } | { kind: 'b' | 'c' }", ['kind']],
+  ['declare function f(): { ok: true } | ({ ok: false } & Failure)', ['ok']],
+  ["interface A { state: 'a' }; type B = { state: 'b' }; type C = A | B", ['state']],
+  ["type A = { kind: 'Plan' | 'Node' } | undefined", []],
+  ['type A = { name: string } | { name: number }', []],
+])('the tags of %s are %j', (source, expected) => {
+  expect(taggedUnionsIn(source).flatMap(({ tags }) => tags)).toEqual(expected)
+})
