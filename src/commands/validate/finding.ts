@@ -5,7 +5,7 @@ import { nameText, printable } from '../../user-files/manifest.ts'
 /** `note` says what could not be checked, or what is often intended. */
 export type ValidationSeverity = 'error' | 'warning' | 'note'
 
-/** The codes are stable, and listed in docs/reference/cli.md. */
+/** The codes are stable, and listed in docs/runbook.md. */
 export const SEVERITIES = {
   InvalidFile: 'error',
   PlanInvalid: 'error',

@@ -2,6 +2,9 @@
  * The standby is a second process of the payload that runs outside the pod and waits for the
  * payload's lock. If the payload ends without a verdict, the standby reaches one. A second pod
  * cannot be relied on for that: none starts while the new release keeps the API server down.
+ *
+ * The standby needs the image's files after the container ends. They remain with overlayfs, the
+ * default of RKE2 and K3s, and otherwise until the container is deleted.
  */
 import { messageOf } from '../../base/errors.ts'
 import { awaitsVerdict, currentJournal } from '../journal/current-journal.ts'

@@ -169,6 +169,7 @@ function write(rollout: Rollout, what: 'acquire' | 'release', reconcile: Reconci
 /**
  * Runs after all Plans are reconciled: renews the lock while nodes are in progress, acquires it
  * again if it was lost, and releases it afterward.
+ * A failed node does not keep the lock, because that could block all reboots for days.
  */
 export function maintainKuredLock(reconcile: Reconcile): void {
   const rollouts = [...reconcile.rollouts.values()].filter(usesKured)
