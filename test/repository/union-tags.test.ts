@@ -8,19 +8,8 @@ const SERIALIZED = [
   'api/releases/reversibility.ts: OneWayReason by kind',
   'api/releases/reversibility.ts: Reversibility by kind',
   'commands/check/result.ts: ProtectionStatement by mode',
-]
-
-/** Their tag is a question that its value answers, as in `open: true`. */
-const ANSWERS = [
+  // The status and the metrics have this field.
   'api/reasons/traits.ts: Traits by endedBy',
-  'commands/check/certificate-events.ts: Report by says',
-  'commands/install/runtime.ts: Source by from',
-  'payload/prechecks/cgroup-v1.ts: Verdict by starts',
-  'rollout/guards/kured.ts: Lock by holder',
-  'rollout/policy/calendar.ts: Opening by open',
-  'rollout/stages/drain/filters.ts: DrainVerdict by action',
-  'rollout/stages/drain/precheck.ts: DrainPrecheck by drains',
-  'rollout/workloads/pace.ts: NextMove by next',
 ]
 
 test('a union in src is tagged with `is`, unless it is listed here', () => {
@@ -32,7 +21,7 @@ test('a union in src is tagged with `is`, unless it is listed here', () => {
         .map(({ name, tags }) => `${file}: ${name} by ${tags.join(', ')}`),
     )
 
-  expect(others.toSorted()).toEqual([...SERIALIZED, ...ANSWERS].toSorted())
+  expect(others.toSorted()).toEqual(SERIALIZED.toSorted())
 })
 
 test.each([

@@ -12,8 +12,8 @@ export type Validity =
   | { readonly is: 'Unknown' }
 
 type Report =
-  | { readonly says: 'NodeCertificateExpiring' | 'AuthorityExpiring'; readonly validity: Validity }
-  | { readonly says: 'AllValid' | 'KubeletStarted' }
+  | { readonly is: 'NodeCertificateExpiring' | 'AuthorityExpiring'; readonly validity: Validity }
+  | { readonly is: 'AllValid' | 'KubeletStarted' }
 
 export type CertificateEvent = Report & {
   /** The Event has the node's name in place of its UID. */
@@ -38,14 +38,14 @@ function certificateEventOf(event: Event): CertificateEvent | undefined {
 function reportOf({ reason = '', message = '', source }: Event): Report | undefined {
   switch (reason) {
     case 'CertificateExpirationWarning':
-      return { says: 'NodeCertificateExpiring', validity: validityIn(message) }
+      return { is: 'NodeCertificateExpiring', validity: validityIn(message) }
     case 'CACertificateExpirationWarning':
-      return { says: 'AuthorityExpiring', validity: validityIn(message) }
+      return { is: 'AuthorityExpiring', validity: validityIn(message) }
     case 'CertificateExpirationOK':
-      return { says: 'AllValid' }
+      return { is: 'AllValid' }
     case 'Starting':
       // kube-proxy uses the same reason.
-      return source?.component === 'kubelet' ? { says: 'KubeletStarted' } : undefined
+      return source?.component === 'kubelet' ? { is: 'KubeletStarted' } : undefined
     default:
       return undefined
   }

@@ -24,8 +24,8 @@ const HAS_MONITOR: FirstReleases = ['v1.27.13', 'v1.28.9', 'v1.29.4']
 interface CertificateKind {
   readonly code: CheckProblem['code']
   readonly name: string
-  readonly reportedBy: CertificateEvent['says']
-  readonly clearedBy: readonly CertificateEvent['says'][]
+  readonly reportedBy: CertificateEvent['is']
+  readonly clearedBy: readonly CertificateEvent['is'][]
   readonly fix: string
 }
 
@@ -73,9 +73,8 @@ function problemsOf(
 ): readonly CheckProblem[] {
   const kinds = isServer(node) ? [NODE_CERTIFICATE, AUTHORITY] : [NODE_CERTIFICATE]
   return kinds.flatMap(({ code, name, reportedBy, clearedBy, fix }) => {
-    const latest = newestFirst.find(({ says }) => says === reportedBy || clearedBy.includes(says))
-    if (latest?.says !== 'NodeCertificateExpiring' && latest?.says !== 'AuthorityExpiring')
-      return []
+    const latest = newestFirst.find(({ is }) => is === reportedBy || clearedBy.includes(is))
+    if (latest?.is !== 'NodeCertificateExpiring' && latest?.is !== 'AuthorityExpiring') return []
     const { validity } = latest
     return {
       code,

@@ -204,13 +204,13 @@ function fateOf(
   if (found.is === 'Failed')
     return impossible({ message: found.error, fix: 'Correct drain.podSelector in the Plan.' })
   const [verdict] = applyRules(found.verdicts, rules, undefined)
-  if (verdict?.action === 'refuse')
+  if (verdict?.is === 'refuse')
     return impossible({
       object: `Pod/${podName(pod)}`,
       message: `pod ${podName(pod)}: ${verdict.reason}`,
       fix: "Delete the pod, or change the Plan's drain options.",
     })
-  if (verdict?.action !== 'evict') return { problems: [] }
+  if (verdict?.is !== 'evict') return { problems: [] }
   const inNamespace = budgets.get(pod.metadata?.namespace ?? '') ?? []
   const inForce = drain?.disableEviction === true ? [] : budgetsFor(pod, inNamespace)
   const blocked = findEvictionObstacles([pod], inForce, freed).flatMap((obstacle) =>

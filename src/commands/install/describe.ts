@@ -78,7 +78,7 @@ function aboutRuntime(
       : [`The controller runs the image ${runtime.image}.`]
   const name = runtime.image.replace(/@.*/, ' (pinned by digest)')
   const runs = `The controller runs on the image ${name}. Image scanners do not see Drover's code.`
-  if (build !== undefined && sourceOf(pod)?.from === 'Bundle')
+  if (build !== undefined && sourceOf(pod)?.is === 'Bundle')
     return [`This replaces Drover ${buildText(build)}.`, runs]
   return image === undefined
     ? [runs]

@@ -49,12 +49,12 @@ function sourceIn({
     const { tag, digest } = parseImage(image) ?? {}
     if (tag === undefined && digest === undefined)
       throw invalidValue('image', image, 'an image with a tag or digest')
-    return { from: 'Image', image }
+    return { is: 'Image', image }
   }
   if (baseImage === undefined) return undefined
   if (parseImage(baseImage) === undefined)
     throw invalidValue('base-image', baseImage, 'an image, such as registry.example.com/node')
-  return { from: 'Bundle', baseImage }
+  return { is: 'Bundle', baseImage }
 }
 
 const partsIn = (flag: 'with' | 'without', lists: CommandLine<InstallFlag>['lists']): Part[] =>

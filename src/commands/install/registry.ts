@@ -31,8 +31,8 @@ const PUBLIC_MIRRORS: ReadonlySet<string> = new Set([
 
 export const defaultSource = (registry: ClusterRegistry | undefined): Source =>
   registry?.is === 'Own' && !PUBLIC_MIRRORS.has(registry.name)
-    ? { from: 'Bundle', baseImage: `${registry.name}/library/node` }
-    : { from: 'Bundle' }
+    ? { is: 'Bundle', baseImage: `${registry.name}/library/node` }
+    : { is: 'Bundle' }
 
 /** Explains the choice of `defaultSource`. */
 export function defaultSourceText(registry: ClusterRegistry | undefined): string[] {

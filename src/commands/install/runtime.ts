@@ -8,9 +8,9 @@ import type { InstallObject } from './manifest.ts'
 import type { Shipped } from './shipped.ts'
 
 export type Source =
-  | { readonly from: 'Image'; readonly image: string }
+  | { readonly is: 'Image'; readonly image: string }
   /** `baseImage` is as the user has given it. */
-  | { readonly from: 'Bundle'; readonly baseImage?: string | undefined }
+  | { readonly is: 'Bundle'; readonly baseImage?: string | undefined }
 
 export interface Runtime {
   readonly image: string
@@ -49,8 +49,8 @@ export const controllerImageOf = (pod: PodTemplateSpec | undefined): string | un
 export function sourceOf(pod: PodTemplateSpec | undefined): Source | undefined {
   const image = controllerImageOf(pod)
   if (image === undefined || buildOf(pod) === undefined) return undefined
-  if (bundleIn(pod?.spec) === undefined) return { from: 'Image', image }
-  return { from: 'Bundle', baseImage: pod?.metadata?.annotations?.[ANNOTATION_BASE_IMAGE] }
+  if (bundleIn(pod?.spec) === undefined) return { is: 'Image', image }
+  return { is: 'Bundle', baseImage: pod?.metadata?.annotations?.[ANNOTATION_BASE_IMAGE] }
 }
 
 export function runtimeOf(
@@ -60,7 +60,7 @@ export function runtimeOf(
   pullSecrets: readonly string[],
 ): Runtime {
   const annotations = { [ANNOTATION_BUILD]: buildAnnotation(shipped.build) }
-  if (source.from === 'Image')
+  if (source.is === 'Image')
     return { image: source.image, bundle: undefined, configMaps: [], pullSecrets, annotations }
   const { bundle, parts } = splitBundle(shipped.bundle, namespace)
   const { baseImage } = source
@@ -72,7 +72,7 @@ export function runtimeOf(
 
 /** @param official the official Node.js image, with its tag and digest */
 export function imageOfSource(official: string, source: Source): string {
-  if (source.from === 'Image') return source.image
+  if (source.is === 'Image') return source.image
   return source.baseImage === undefined ? official : mirrored(official, source.baseImage)
 }
 

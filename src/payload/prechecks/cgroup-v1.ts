@@ -16,9 +16,9 @@ const FALSE = /^(?:0|f|F|false|False|FALSE)$/
 
 /** What the kubelet will make of `failCgroupV1` after the restart. */
 type Verdict =
-  | { readonly starts: true }
-  | { readonly starts: false; readonly cause?: string }
-  | { readonly starts: undefined; readonly cause: string }
+  | { readonly is: 'Starts' }
+  | { readonly is: 'Fails'; readonly cause?: string }
+  | { readonly is: 'Unknown'; readonly cause: string }
 
 /**
  * Reads the settings from disk, so they need not be in effect yet. Only warns when they cannot all
@@ -37,9 +37,9 @@ export function requireSupportedCgroups(
   if (!usesCgroupV1(machine, service.main.pid)) return
   const folder = kubeletDropInFolder(service)
   const verdict = fromFlag(kubelet.args) ?? fromDropIns(machine, service)
-  if (verdict.starts === true) return
+  if (verdict.is === 'Starts') return
   const problem = `the machine uses cgroup v1, on which the kubelet of ${to.text} does not start unless failCgroupV1 is false`
-  const unknown = verdict.starts === undefined ? verdict.cause : kubelet.unknown
+  const unknown = verdict.is === 'Unknown' ? verdict.cause : kubelet.unknown
   if (unknown !== undefined)
     return say(`warning: ${problem}; cannot check that setting because ${unknown}`)
   const file = `${folder}/99-cgroup-v1.conf`
@@ -69,8 +69,8 @@ function fromFlag(args: readonly string[]): Verdict | undefined {
   const arg = args.findLast((candidate) => /^fail[-_]cgroupv1(?:=|$)/.test(candidate))
   if (arg === undefined) return undefined
   return FALSE.test(arg.slice(arg.indexOf('=') + 1))
-    ? { starts: true }
-    : { starts: false, cause: 'kubelet-arg does not set fail-cgroupv1 to false' }
+    ? { is: 'Starts' }
+    : { is: 'Fails', cause: 'kubelet-arg does not set fail-cgroupv1 to false' }
 }
 
 /**
@@ -80,20 +80,20 @@ function fromFlag(args: readonly string[]): Verdict | undefined {
  */
 function fromDropIns(machine: MachineFiles, service: Service): Verdict {
   let spelling = 'failCgroupV1'
-  let verdict: Verdict = { starts: false }
+  let verdict: Verdict = { is: 'Fails' }
   for (const path of kubeletDropIns(machine, service)) {
     const entries = readYamlEntries(machine, path)
-    if (entries === undefined) return { starts: undefined, cause: `${path} cannot be parsed` }
+    if (entries === undefined) return { is: 'Unknown', cause: `${path} cannot be parsed` }
     const { apiVersion, kind } = Object.fromEntries(entries)
     for (const [key, value] of entries) {
       if (key.toLowerCase() !== 'failcgroupv1' || key < spelling) continue
       if (apiVersion !== KUBELET_HEADER.apiVersion || kind !== KUBELET_HEADER.kind) {
         const cause = `${path} needs 'apiVersion: ${KUBELET_HEADER.apiVersion}' and 'kind: ${KUBELET_HEADER.kind}'`
-        return { starts: false, cause }
+        return { is: 'Fails', cause }
       }
       const cause = `${path} sets it to ${JSON.stringify(value).slice(0, 20)}`
       spelling = key
-      verdict = value === false ? { starts: true } : { starts: false, cause }
+      verdict = value === false ? { is: 'Starts' } : { is: 'Fails', cause }
     }
   }
   return verdict

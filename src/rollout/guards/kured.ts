@@ -38,16 +38,16 @@ const IDLE_POLL_MS = 600_000
 const MAX_OWNERS = 100
 
 type Lock =
-  | { readonly holder: 'none' }
-  | { readonly holder: 'drover'; readonly sinceMs: number }
-  | { readonly holder: 'kured'; readonly nodeID: string }
-  | { readonly holder: 'unknown'; readonly blocker: Blocker }
+  | { readonly is: 'Free' }
+  | { readonly is: 'HeldByDrover'; readonly sinceMs: number }
+  | { readonly is: 'HeldByKured'; readonly nodeID: string }
+  | { readonly is: 'Unknown'; readonly blocker: Blocker }
 
 function lockOf(reconcile: Reconcile): Lock {
   const { settings, now } = reconcile.cluster
   const blockedBy = daemonSetOf(reconcile.cluster)
   const unknown = (message: string, more: Parameters<typeof blocker>[2] = {}): Lock => ({
-    holder: 'unknown',
+    is: 'Unknown',
     blocker: blocker('KuredLocked', message, { blockedBy, ...more }),
   })
   const seen = reconcile.answer('kured', 'lock')
@@ -55,7 +55,7 @@ function lockOf(reconcile: Reconcile): Lock {
   if (seen.is === 'Failed') {
     if (seen.refused === true)
       return {
-        holder: 'unknown',
+        is: 'Unknown',
         blocker: blocker('Refused', `cannot read kured's reboot lock: ${seen.error}`),
       }
     return unknown(`cannot read kured's reboot lock: ${seen.error}`)
@@ -70,7 +70,7 @@ function lockOf(reconcile: Reconcile): Lock {
       },
     )
   const { lock } = seen.value
-  if (lock === undefined) return { holder: 'none' }
+  if (lock === undefined) return { is: 'Free' }
   const entries = parseLockEntries(lock)
   if (entries === undefined)
     return unknown(`cannot parse the lock annotation of kured's DaemonSet: ${lock.slice(0, 200)}`, {
@@ -79,9 +79,9 @@ function lockOf(reconcile: Reconcile): Lock {
   const live = entries.filter((entry) => !isExpired(entry, now.wall))
   const own = live.find((entry) => isOwnLockEntry(entry, settings))
   const other = live.find((entry) => !isOwnLockEntry(entry, settings))
-  if (other !== undefined) return { holder: 'kured', nodeID: String(other.nodeID) }
-  if (own === undefined) return { holder: 'none' }
-  return { holder: 'drover', sinceMs: Date.parse(String(own.created)) }
+  if (other !== undefined) return { is: 'HeldByKured', nodeID: String(other.nodeID) }
+  if (own === undefined) return { is: 'Free' }
+  return { is: 'HeldByDrover', sinceMs: Date.parse(String(own.created)) }
 }
 
 /** `TTL` is in nanoseconds; a lock with a TTL of 0, or without one, never expires. */
@@ -116,12 +116,12 @@ const usesKured = ({ rules, disruptive }: Rollout): boolean => rules.kured && di
 export const requireKuredUnlocked: NodeGuard = (rollout, node, reconcile) => {
   if (!usesKured(rollout)) return undefined
   const lock = lockOf(reconcile)
-  if (lock.holder === 'kured')
+  if (lock.is === 'HeldByKured')
     return blocker('KuredLocked', holderText(lock.nodeID), {
       blockedBy: daemonSetOf(reconcile.cluster),
     })
-  if (lock.holder === 'unknown') return lock.blocker
-  if (lock.holder === 'none' && recordOf(node).work?.plan === rollout.key)
+  if (lock.is === 'Unknown') return lock.blocker
+  if (lock.is === 'Free' && recordOf(node).work?.plan === rollout.key)
     return blocker(
       'KuredLocked',
       "Drover no longer holds kured's reboot lock and is acquiring it again",
@@ -142,7 +142,7 @@ const holderText = (holder: string): string =>
  * the lock and blocks the node.
  */
 export function acquireKuredLock(rollout: Rollout, reconcile: Reconcile): Blocker | undefined {
-  if (!usesKured(rollout) || lockOf(reconcile).holder === 'drover') return undefined
+  if (!usesKured(rollout) || lockOf(reconcile).is === 'HeldByDrover') return undefined
   write(rollout, 'acquire', reconcile)
   return blocker('KuredLocked', "acquiring kured's reboot lock", {
     blockedBy: daemonSetOf(reconcile.cluster),
@@ -183,13 +183,13 @@ export function maintainKuredLock(reconcile: Reconcile): void {
       .some((node) => isClaimed(node, cluster) || !reconcile.isFailed(node, key)),
   )
   const open = rollouts.some((rollout) => unfinishedOf(rollout).length > 0)
-  reconcile.ask('kured', 'lock', open || lock.holder === 'drover' ? POLL_MS : IDLE_POLL_MS)
+  reconcile.ask('kured', 'lock', open || lock.is === 'HeldByDrover' ? POLL_MS : IDLE_POLL_MS)
   if (busy === undefined) {
-    if (lock.holder === 'drover' && !hasOrphans(reconcile)) write(first, 'release', reconcile)
+    if (lock.is === 'HeldByDrover' && !hasOrphans(reconcile)) write(first, 'release', reconcile)
     return
   }
-  if (lock.holder === 'none') return write(busy, 'acquire', reconcile)
-  if (lock.holder !== 'drover') return
+  if (lock.is === 'Free') return write(busy, 'acquire', reconcile)
+  if (lock.is !== 'HeldByDrover') return
   const renew = lock.sinceMs + RENEW_MS
   if (cluster.now.wall >= renew) write(busy, 'acquire', reconcile)
   else reconcile.wakeAtWall(renew)

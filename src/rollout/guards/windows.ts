@@ -72,7 +72,7 @@ export const requireCalendarOpen: PlanGuard = (rollout, { cluster }) => {
   const calendar = calendarFor(rollout)
   if (calendar === undefined) return undefined
   const now = opening(calendar, cluster.now.wall)
-  if (now.open) return undefined
+  if (now.is === 'Open') return undefined
   const next =
     now.opensAt === undefined
       ? undefined

@@ -24,10 +24,10 @@ export type CalendarResult =
   | { readonly is: 'Failed'; readonly error: string }
 
 export type Opening =
-  | { readonly open: true }
+  | { readonly is: 'Open' }
   /** `opensAt` is undefined when no next opening is found. */
   | {
-      readonly open: false
+      readonly is: 'Closed'
       readonly exclusion: ExclusionSpec | undefined
       readonly opensAt: number | undefined
     }
@@ -85,8 +85,8 @@ function cronFix(start: string): string | undefined {
 /** Whether an upgrade may start at that time and, if not, when next. */
 export function opening(calendar: Calendar, nowMs: number): Opening {
   const exclusion = excluding(calendar, nowMs)
-  if (exclusion === undefined && isOpen(calendar, nowMs)) return { open: true }
-  return { open: false, exclusion, opensAt: nextOpen(calendar, nowMs) }
+  if (exclusion === undefined && isOpen(calendar, nowMs)) return { is: 'Open' }
+  return { is: 'Closed', exclusion, opensAt: nextOpen(calendar, nowMs) }
 }
 
 /** When an open calendar closes. Undefined when no end is found. */

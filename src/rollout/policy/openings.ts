@@ -57,7 +57,7 @@ const ofWindow = (planWindow: window.Window): Part => ({
 })
 
 const ofCalendar = (calendar: Calendar): Part => ({
-  isOpen: (at) => opening(calendar, at).open,
+  isOpen: (at) => opening(calendar, at).is === 'Open',
   opens: (from) => nextOpen(calendar, from),
   closes: (from) => calendarClosing(calendar, from),
 })

@@ -139,7 +139,7 @@ function requeue({ rollout, node }: LeftBySuc, reconcile: Reconcile): SlotResult
   if (checkPlan(PLAN_GUARDS, rollout, reconcile).length > 0) return { slot: 'release' }
   const precheck = precheckDrain(rollout, node, reconcile)
   const blockers = everyBlocker(NODE_GUARDS, rollout, node, reconcile).concat(
-    precheck.drains === 'no' ? precheck.blocker : [],
+    precheck.is === 'Blocked' ? precheck.blocker : [],
   )
   if (reasonToRelease(rollout, node, blockers, reconcile) !== undefined) return { slot: 'release' }
   return { slot: 'again' }

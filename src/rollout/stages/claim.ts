@@ -78,9 +78,9 @@ export const hasPreflightJob = (rollout: Rollout): boolean =>
  */
 export function recordClaim(rollout: Rollout, node: NodeView, reconcile: Reconcile): SlotResult {
   const precheck = precheckDrain(rollout, node, reconcile)
-  if (precheck.drains !== 'yes')
+  if (precheck.is !== 'Possible')
     return {
-      slot: precheck.drains === 'unknown' ? 'keep' : 'release',
+      slot: precheck.is === 'Unknown' ? 'keep' : 'release',
       progress: inPhase('Pending', precheck.blocker),
     }
   reconcile.timers.keepRunning('recordWritten', claimKey(rollout, node))

@@ -200,9 +200,9 @@ function passOver(node: NodeView, { rollout, pulls }: Selection, { timers }: Rec
 /** Checked before the claim, so that a node that cannot be drained occupies no slot. */
 const requireDrainable: ClaimCheck = (node, selection, reconcile) => {
   const precheck = precheckDrain(selection.rollout, node, reconcile)
-  if (precheck.drains === 'yes') return undefined
-  if (precheck.drains === 'unknown') awaitNode('podsAwaited', node, selection, reconcile)
-  if (precheck.drains === 'no') passOver(node, selection, reconcile)
+  if (precheck.is === 'Possible') return undefined
+  if (precheck.is === 'Unknown') awaitNode('podsAwaited', node, selection, reconcile)
+  if (precheck.is === 'Blocked') passOver(node, selection, reconcile)
   return [precheck.blocker]
 }
 
@@ -219,7 +219,7 @@ const requireNoLongerBlocked: ClaimCheck = (node, selection, reconcile) => {
   )
   return (
     requireGuardsPassed(node, selection, reconcile) ??
-    (precheck.drains === 'yes' ? undefined : [precheck.blocker])
+    (precheck.is === 'Possible' ? undefined : [precheck.blocker])
   )
 }
 

@@ -207,7 +207,7 @@ export const requireCordoned: Stage<ClaimedNode> = (visit, reconcile) => {
     recordOf(node).cordon === undefined
   ) {
     const precheck = precheckDrain(rollout, node, reconcile)
-    if (precheck.drains !== 'yes') blockers.push(precheck.blocker)
+    if (precheck.is !== 'Possible') blockers.push(precheck.blocker)
   }
   if (blockers.length === 0) return rollout.cordons ? cordon(visit, reconcile) : undefined
   const released = releaseIfBlocked(visit, blockers, reconcile)

@@ -38,14 +38,14 @@ export interface PacedDrain {
 }
 
 export type NextMove =
-  | { readonly next: 'Evict'; readonly pods: readonly DrainPod[] }
+  | { readonly is: 'Evict'; readonly pods: readonly DrainPod[] }
   /** No other pod takes their place first. */
-  | { readonly next: 'Interrupt'; readonly pods: readonly DrainPod[]; readonly why: string }
-  | { readonly next: 'Detach' | 'Retire'; readonly pod: WorkloadPod }
-  | { readonly next: 'AwaitReplacement' }
-  | { readonly next: 'AwaitTurn' }
+  | { readonly is: 'Interrupt'; readonly pods: readonly DrainPod[]; readonly why: string }
+  | { readonly is: 'Detach' | 'Retire'; readonly pod: WorkloadPod }
+  | { readonly is: 'AwaitReplacement' }
+  | { readonly is: 'AwaitTurn' }
   /** No pod would be created in their place. */
-  | { readonly next: 'Stay' }
+  | { readonly is: 'Stay' }
 
 export const uidOfPod = ({ metadata }: DrainPod): string => metadata?.uid ?? ''
 
@@ -76,7 +76,7 @@ export function paceOf(
     broken !== undefined &&
     own.some(({ metadata }) => ordinalOf(metadata?.name) > ordinalOf(broken.name))
   )
-    return { next: staysBroken(broken, tally, reconcile) ? 'Stay' : 'AwaitReplacement' }
+    return { is: staysBroken(broken, tally, reconcile) ? 'Stay' : 'AwaitReplacement' }
 
   const detached = own.filter((pod) => listedPod(pod, tally)?.isDetached === true)
   const available = Math.min(tally.desired, staying + own.length - detached.length)
@@ -85,20 +85,20 @@ export function paceOf(
   const size = Math.max(tally.expected, Math.min(tally.desired, available + leaving))
   const room = available - Math.max(1, size - allowanceOf(size, situation))
   const { replacements } = tally
-  if (room > 0 && replacements.is !== 'Failing') return { next: 'Evict', pods: own.slice(0, room) }
+  if (room > 0 && replacements.is !== 'Failing') return { is: 'Evict', pods: own.slice(0, room) }
 
   if (replacements.is === 'NotNeeded')
-    return leaving > 0 ? { next: 'AwaitTurn' } : paceOfLastPod(situation, reconcile)
-  if (lacksPodOfFailedNode(tally.id, reconcile)) return { next: 'AwaitReplacement' }
-  if (replacements.is === 'Unplaced' && replacements.cause === 'Uncreated') return { next: 'Stay' }
+    return leaving > 0 ? { is: 'AwaitTurn' } : paceOfLastPod(situation, reconcile)
+  if (lacksPodOfFailedNode(tally.id, reconcile)) return { is: 'AwaitReplacement' }
+  if (replacements.is === 'Unplaced' && replacements.cause === 'Uncreated') return { is: 'Stay' }
   if (replacements.is === 'Unplaced')
     return ahead.some((move) => mayBringPodsBack(move, reconcile))
-      ? { next: 'AwaitTurn' }
-      : { next: 'Interrupt', pods: own, why: replacements.why }
+      ? { is: 'AwaitTurn' }
+      : { is: 'Interrupt', pods: own, why: replacements.why }
   const why = volumeInUse(situation, replacements.pods)
   return why !== undefined && hasWaitedInDoubt(`${drain.node.uid} ${tally.id}`, reconcile)
-    ? { next: 'Interrupt', pods: own, why }
-    : { next: 'AwaitReplacement' }
+    ? { is: 'Interrupt', pods: own, why }
+    : { is: 'AwaitReplacement' }
 }
 
 /** The pod did not work before the drain either, and is not merely starting. */
@@ -156,11 +156,11 @@ function paceOfReplaced(
 ): NextMove {
   const hasNoBudget =
     budgets !== undefined && pods.every((pod) => budgetsFor(pod, budgets).length === 0)
-  if (!stopsAbruptly(tally) || !hasNoBudget) return { next: 'Evict', pods }
+  if (!stopsAbruptly(tally) || !hasNoBudget) return { is: 'Evict', pods }
   const serving = pods
     .flatMap((pod) => listedPod(pod, tally) ?? [])
     .find((pod) => !isOutOfTraffic(pod, reconcile) && refusalToDetach(pod, reconcile) === undefined)
-  return serving === undefined ? { next: 'Evict', pods } : { next: 'Retire', pod: serving }
+  return serving === undefined ? { is: 'Evict', pods } : { is: 'Retire', pod: serving }
 }
 
 function paceOfLastPod({ node, tally, own, budgets }: Situation, reconcile: Reconcile): NextMove {
@@ -172,21 +172,21 @@ function paceOfLastPod({ node, tally, own, budgets }: Situation, reconcile: Reco
     needsBudgets &&
     !reconcile.timers.keepAndCheckElapsed('budgetsUnreadable', node.uid, UNREADABLE_MS)
   )
-    return { next: 'AwaitReplacement' }
+    return { is: 'AwaitReplacement' }
   const why =
     obstacle ??
     (budgets === undefined ? 'the PodDisruptionBudgets cannot be read' : undefined) ??
     (listed === undefined ? undefined : refusalToDetach(listed, reconcile))
   if (why === undefined)
-    return listed === undefined ? { next: 'AwaitReplacement' } : { next: 'Detach', pod: listed }
+    return listed === undefined ? { is: 'AwaitReplacement' } : { is: 'Detach', pod: listed }
   // The workload may be in the middle of an update of its own.
   const isComing = (other: WorkloadPod): boolean =>
     other.node !== node.name &&
     ['Creating', 'Starting', 'Ready'].includes(other.condition.is) &&
     stampNow(reconcile) - other.createdAt < DOUBT_MS
   if (tally.pods.some(isComing) && !hasWaitedInDoubt(`${node.uid} ${tally.id}`, reconcile))
-    return { next: 'AwaitReplacement' }
-  return { next: 'Interrupt', pods: [pod], why }
+    return { is: 'AwaitReplacement' }
+  return { is: 'Interrupt', pods: [pod], why }
 }
 
 /** The unplaced pods may be waiting for that node. */

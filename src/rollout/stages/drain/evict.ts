@@ -143,7 +143,7 @@ function userLimits(
   { left, protection }: Round,
   reconcile: Reconcile,
 ): Blocker[] {
-  const completing = listing.verdicts.filter((verdict) => verdict.action === 'complete')
+  const completing = listing.verdicts.filter((verdict) => verdict.is === 'complete')
   if (completing[0] !== undefined)
     return [completionBlocker(completing[0], completing.length, node, reconcile)]
   if (drainOptionsOf(rollout, node).disableEviction === true) return []
@@ -194,7 +194,7 @@ function prepareRound(
   const left = remaining.map(({ pod }) => pod)
   // After the timeout, the order in the policy's rules no longer applies.
   const next = timeout === 'NotReached' ? firstInOrder(remaining) : remaining
-  const due = next.filter(({ action }) => action === 'evict').map(({ pod }) => pod)
+  const due = next.filter((verdict) => verdict.is === 'evict').map(({ pod }) => pod)
   const protection = protectWorkloads(
     {
       ...draining,
@@ -214,16 +214,16 @@ function prepareRound(
   return {
     left,
     evictable,
-    completing: next.filter((verdict) => verdict.action === 'complete'),
-    isOnlyCompleting: next.every(({ action }) => action === 'complete'),
+    completing: next.filter((verdict) => verdict.is === 'complete'),
+    isOnlyCompleting: next.every((verdict) => verdict.is === 'complete'),
     obstacles: obstacles.map((obstacle) => withoutReplacement(obstacle, protection)),
     protection,
     budgetsUnread,
   }
 }
 
-const hasToLeave = ({ action }: RuledVerdict): boolean =>
-  action === 'evict' || action === 'wait' || action === 'complete'
+const hasToLeave = ({ is }: RuledVerdict): boolean =>
+  is === 'evict' || is === 'wait' || is === 'complete'
 
 function firstInOrder(verdicts: readonly RuledVerdict[]): readonly RuledVerdict[] {
   const first = Math.min(...verdicts.map(({ order }) => order))

@@ -14,13 +14,13 @@ export type DrainVerdict =
    * Evict the pod (or delete it, with `disableEviction`). `warning` is set if it will not be
    * recreated, or loses data.
    */
-  | { readonly pod: DrainPod; readonly action: 'evict'; readonly warning?: string }
+  | { readonly pod: DrainPod; readonly is: 'evict'; readonly warning?: string }
   /** The pod is already terminating. */
-  | { readonly pod: DrainPod; readonly action: 'wait' }
+  | { readonly pod: DrainPod; readonly is: 'wait' }
   /** The pod stays, and the drain does not wait for it. */
-  | { readonly pod: DrainPod; readonly action: 'leave'; readonly reason: string }
+  | { readonly pod: DrainPod; readonly is: 'leave'; readonly reason: string }
   /** The options forbid evicting the pod. In that case no pod of the node is evicted. */
-  | { readonly pod: DrainPod; readonly action: 'refuse'; readonly reason: string }
+  | { readonly pod: DrainPod; readonly is: 'refuse'; readonly reason: string }
 
 export interface DrainInput {
   readonly pods: readonly DrainPod[]
@@ -60,7 +60,7 @@ export function filterPods(
 export function refusals(verdicts: readonly DrainVerdict[]): string[] {
   const byReason = new Map<string, string[]>()
   for (const verdict of verdicts) {
-    if (verdict.action !== 'refuse') continue
+    if (verdict.is !== 'refuse') continue
     byReason.set(verdict.reason, [...(byReason.get(verdict.reason) ?? []), podName(verdict.pod)])
   }
   return [...byReason].slice(0, 5).map(([reason, pods]) => `${reason}: ${upToFive(pods)}`)
@@ -128,16 +128,16 @@ function verdictFor(
       return refuse(pod, 'cannot delete Pods that declare no controller (drain.force is not set)')
     warning = 'deleting a pod that declares no controller'
   }
-  if (pod.metadata?.deletionTimestamp !== undefined) return { pod, action: 'wait' }
-  return warning === undefined ? { pod, action: 'evict' } : { pod, action: 'evict', warning }
+  if (pod.metadata?.deletionTimestamp !== undefined) return { pod, is: 'wait' }
+  return warning === undefined ? { pod, is: 'evict' } : { pod, is: 'evict', warning }
 }
 
 function leave(pod: DrainPod, reason: string): DrainVerdict {
-  return { pod, action: 'leave', reason }
+  return { pod, is: 'leave', reason }
 }
 
 function refuse(pod: DrainPod, reason: string): DrainVerdict {
-  return { pod, action: 'refuse', reason }
+  return { pod, is: 'refuse', reason }
 }
 
 export function hasLocalStorage(pod: DrainPod): boolean {

@@ -92,7 +92,7 @@ export function listDrainPods(
   return {
     is: 'Ok',
     verdicts,
-    refused: refusals(verdicts.filter((verdict) => verdict.action !== 'complete')),
+    refused: refusals(verdicts.filter((verdict) => verdict.is !== 'complete')),
     budgets,
     budgetsUnread: read.budgets.is === 'Ok' ? undefined : read.budgets.error,
   }

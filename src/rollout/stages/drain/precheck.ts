@@ -26,9 +26,9 @@ const BLOCKED_MAX_AGE_MS = 20_000
 
 export type DrainPrecheck =
   /** `warning`: an eviction would be refused now, but the policy only warns about it. */
-  | { readonly drains: 'yes'; readonly warning?: Blocker }
+  | { readonly is: 'Possible'; readonly warning?: Blocker }
   /** `unknown`: the pods are being read, or a dry run of their evictions is in progress. */
-  | { readonly drains: 'no' | 'unknown'; readonly blocker: Blocker }
+  | { readonly is: 'Blocked' | 'Unknown'; readonly blocker: Blocker }
 
 /**
  * For a node that was passed over, `slowdown` multiplies the time between two reads, and no new
@@ -41,13 +41,13 @@ export function precheckDrain(
   slowdown?: number,
 ): DrainPrecheck {
   if (rollout.plan.spec.drain === undefined || skipsDrain(rollout, node, reconcile))
-    return { drains: 'yes' }
+    return { is: 'Possible' }
   const listing = listDrainPods(rollout, node, undefined, reconcile)
-  if (listing.is === 'Failed') return { drains: 'unknown', blocker: listing.blocker }
+  if (listing.is === 'Failed') return { is: 'Unknown', blocker: listing.blocker }
   const precheck = evaluatePods(rollout, node, listing, slowdown, reconcile)
   askForPods(
     node,
-    (slowdown ?? 1) * (precheck.drains === 'no' ? BLOCKED_MAX_AGE_MS : MAX_AGE_MS),
+    (slowdown ?? 1) * (precheck.is === 'Blocked' ? BLOCKED_MAX_AGE_MS : MAX_AGE_MS),
     reconcile,
   )
   return precheck
@@ -61,12 +61,12 @@ function evaluatePods(
   reconcile: Reconcile,
 ): DrainPrecheck {
   if (listing.refused.length > 0)
-    return { drains: 'no', blocker: blocker('DrainImpossible', listing.refused.join('; ')) }
+    return { is: 'Blocked', blocker: blocker('DrainImpossible', listing.refused.join('; ')) }
   const mode = rollout.rules.drain.forecast
   // Deletions bypass PodDisruptionBudgets.
-  if (mode === 'Off' || rollout.plan.spec.drain?.disableEviction === true) return { drains: 'yes' }
+  if (mode === 'Off' || rollout.plan.spec.drain?.disableEviction === true) return { is: 'Possible' }
   const { freedByOperator: freed } = rollout.rules.drain
-  const due = listing.verdicts.flatMap(({ pod, action }) => (action === 'evict' ? [pod] : []))
+  const due = listing.verdicts.flatMap(({ pod, is }) => (is === 'evict' ? [pod] : []))
   const evict = due.filter((pod) => !isFreedByReplacement(pod, rollout, listing, reconcile))
   const podsOnNode = listing.verdicts.map(({ pod }) => pod)
   // Such a pod is freed only by the drain, so the cordon must not wait for it.
@@ -84,7 +84,7 @@ function evaluatePods(
       endedBy: endedBy(first, reconcile),
     })
   }
-  if (mode === 'Warn') return { drains: 'yes' }
+  if (mode === 'Warn') return { is: 'Possible' }
   const tried = evict.filter((pod) => !leavesWithOperator(pod, podsOnNode, freed))
   return dryRunEvictions(rollout, node, tried, slowdown, reconcile)
 }
@@ -122,7 +122,7 @@ function reportObstacle(
     ])
   if (rollout.rules.drain.forecast !== 'Enforce')
     return {
-      drains: 'yes',
+      is: 'Possible',
       warning: blocker(
         'DrainBlocked',
         `the drain of node ${node.name} may be blocked because ${message}`,
@@ -130,7 +130,7 @@ function reportObstacle(
       ),
     }
   return {
-    drains: 'no',
+    is: 'Blocked',
     blocker: blocker(
       'DrainForecastBlocked',
       `waiting to cordon node ${node.name} because ${message}`,
@@ -147,7 +147,7 @@ function dryRunEvictions(
   slowdown: number | undefined,
   reconcile: Reconcile,
 ): DrainPrecheck {
-  if (evict.length === 0) return { drains: 'yes' }
+  if (evict.length === 0) return { is: 'Possible' }
   const tried = reconcile.answer('tries', node.name)
   const pods = evict.map(({ metadata }) => ({
     namespace: metadata?.namespace ?? '',
@@ -155,7 +155,7 @@ function dryRunEvictions(
     uid: metadata?.uid ?? '',
   }))
   const asked = tried?.is === 'Ok' && pods.every(({ uid }) => tried.value.asked.has(uid))
-  if (!asked && slowdown !== undefined) return { drains: 'yes' }
+  if (!asked && slowdown !== undefined) return { is: 'Possible' }
   const grace = evictionGraceSeconds(rollout.plan.spec.drain ?? {})
   const details = { pods, ...(grace === undefined ? {} : { graceSeconds: grace }) }
   reconcile.ask(
@@ -165,7 +165,7 @@ function dryRunEvictions(
     details,
   )
   const unknown = (message: string): DrainPrecheck => ({
-    drains: 'unknown',
+    is: 'Unknown',
     blocker: blocker('DrainForecastBlocked', message),
   })
   if (tried?.is === 'Failed')
@@ -173,7 +173,7 @@ function dryRunEvictions(
   if (!asked)
     return unknown(`checking with a dry run whether the pods on node ${node.name} can be evicted`)
   const refused = evict.find((pod) => tried.value.refused.has(pod.metadata?.uid ?? ''))
-  if (refused === undefined) return { drains: 'yes' }
+  if (refused === undefined) return { is: 'Possible' }
   const why = tried.value.refused.get(refused.metadata?.uid ?? '')
   return reportObstacle(
     rollout,

@@ -64,7 +64,7 @@ interface PacedGroup extends Group {
 
 /** A group whose `pace.pods` are evicted now. */
 interface LeavingGroup extends Group {
-  readonly pace: Extract<NextMove, { next: 'Evict' | 'Interrupt' }>
+  readonly pace: Extract<NextMove, { is: 'Evict' | 'Interrupt' }>
 }
 
 export function protectWorkloads(
@@ -151,18 +151,18 @@ function advanceReplacements(
   reconcile: Reconcile,
 ): void {
   const wanted = groups.flatMap(({ tally, pace }) =>
-    pace.next === 'Detach' ? { tally, pod: pace.pod } : [],
+    pace.is === 'Detach' ? { tally, pod: pace.pod } : [],
   )
   detachPods(node, wanted, reconcile)
   for (const { tally, pace } of groups)
-    if (pace.next === 'Retire') retirePod(tally, pace.pod, reconcile)
+    if (pace.is === 'Retire') retirePod(tally, pace.pod, reconcile)
 }
 
 const isReadyToLeave = (group: PacedGroup): group is LeavingGroup =>
-  group.pace.next === 'Evict' || group.pace.next === 'Interrupt'
+  group.pace.is === 'Evict' || group.pace.is === 'Interrupt'
 
 const willBeDown = ({ pace, pods }: LeavingGroup): boolean =>
-  pace.next === 'Interrupt' || pods.some(hasClaims)
+  pace.is === 'Interrupt' || pods.some(hasClaims)
 
 /** Returns the pods that may go. */
 function grantEvictions(
@@ -171,7 +171,7 @@ function grantEvictions(
   reconcile: Reconcile,
 ): readonly DrainPod[] {
   for (const pod of pace.pods) grantEviction(tally.id, uidOfPod(pod), reconcile)
-  if (pace.next === 'Interrupt' && tally.ready <= pods.length) {
+  if (pace.is === 'Interrupt' && tally.ready <= pods.length) {
     const what = `loses its last Ready pod in this drain, because ${pace.why}`
     warnOnce(drain, 'WorkloadInterrupted', tally.id, what, reconcile)
   }
@@ -179,14 +179,14 @@ function grantEvictions(
 }
 
 const unreplacedIn = ({ pace }: LeavingGroup): [pod: DrainPod, why: string][] =>
-  pace.next === 'Interrupt' ? pace.pods.map((pod) => [pod, pace.why]) : []
+  pace.is === 'Interrupt' ? pace.pods.map((pod) => [pod, pace.why]) : []
 
 const hasClaims = (pod: DrainPod): boolean => volumeClaimsOf(pod).length > 0
 
 function isStillMoving({ pace, pods }: PacedGroup): boolean {
-  if (pace.next === 'Evict') return pace.pods.length < pods.length && !pods.some(hasClaims)
+  if (pace.is === 'Evict') return pace.pods.length < pods.length && !pods.some(hasClaims)
   // A pod is retired only after its replacement is Ready.
-  return pace.next !== 'Interrupt' && pace.next !== 'Retire'
+  return pace.is !== 'Interrupt' && pace.is !== 'Retire'
 }
 
 function readGroups(
@@ -239,13 +239,13 @@ const hasGrown = ({ steady, desired, expected }: Tally): boolean =>
 /** A turn has no deadline of its own, because the drains that go first have theirs. */
 function waitOf(group: PacedGroup): ReplacementWait[] {
   const { tally, pods, pace } = group
-  if (isReadyToLeave(group) || pace.next === 'AwaitTurn') return []
-  return [{ id: tally.id, pods, isFutile: pace.next === 'Stay' }]
+  if (isReadyToLeave(group) || pace.is === 'AwaitTurn') return []
+  return [{ id: tally.id, pods, isFutile: pace.is === 'Stay' }]
 }
 
 function blockerOf({ tally: { id }, pace }: PacedGroup, reconcile: Reconcile): Blocker | undefined {
-  if (pace.next === 'Evict' || pace.next === 'Interrupt') return undefined
-  if (pace.next !== 'AwaitTurn') return replacementBlocker(id, reconcile)
+  if (pace.is === 'Evict' || pace.is === 'Interrupt') return undefined
+  if (pace.is !== 'AwaitTurn') return replacementBlocker(id, reconcile)
   const message = `waiting for other pods of ${workloadText(id)} to move or return first`
   return blocker('Draining', message, { blockedBy: id })
 }

@@ -14,7 +14,7 @@ import type { DrainVerdict } from './filters.ts'
  */
 export type Completing = {
   readonly pod: DrainPod
-  readonly action: 'complete'
+  readonly is: 'complete'
   readonly untilMs: number | undefined
 }
 
@@ -50,13 +50,13 @@ function applyRule(
   rule: DrainRule | undefined,
   clock: DrainClock | undefined,
 ): DrainVerdict | Completing {
-  const { pod, action } = verdict
-  if (rule === undefined || rule.behavior === 'Evict' || action === 'leave' || action === 'wait')
+  const { pod, is } = verdict
+  if (rule === undefined || rule.behavior === 'Evict' || is === 'leave' || is === 'wait')
     return verdict
   if (rule.behavior === 'Skip')
     return {
       pod,
-      action: 'leave',
+      is: 'leave',
       reason: 'a drain rule in the RolloutPolicy excludes the pod from the drain',
     }
   if (pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed') return verdict
@@ -64,7 +64,7 @@ function applyRule(
   const untilMs = clock === undefined || limitMs === 0 ? undefined : clock.startedAtMs + limitMs
   const waits =
     clock === undefined || !(clock.over || (untilMs !== undefined && clock.nowMs >= untilMs))
-  return waits ? { pod, action: 'complete', untilMs } : verdict
+  return waits ? { pod, is: 'complete', untilMs } : verdict
 }
 
 export function selectsPod(podSelector: DrainRule['podSelector'], pod: DrainPod): boolean {

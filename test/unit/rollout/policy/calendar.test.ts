@@ -26,32 +26,32 @@ describe('windows and exclusions', () => {
   const saturday = { start: '0 22 * * SAT', hours: 6, timeZone: 'Europe/Berlin' }
 
   test.each([
-    ['before', '2026-11-21T20:59:59Z', { open: false, opensAt: '2026-11-21T21:00:00.000Z' }],
-    ['at its start', '2026-11-21T21:00:00Z', { open: true }],
-    ['past midnight', '2026-11-22T02:59:59Z', { open: true }],
-    ['at its end', '2026-11-22T03:00:00Z', { open: false, opensAt: '2026-11-28T21:00:00.000Z' }],
+    ['before', '2026-11-21T20:59:59Z', { is: 'Closed', opensAt: '2026-11-21T21:00:00.000Z' }],
+    ['at its start', '2026-11-21T21:00:00Z', { is: 'Open' }],
+    ['past midnight', '2026-11-22T02:59:59Z', { is: 'Open' }],
+    ['at its end', '2026-11-22T03:00:00Z', { is: 'Closed', opensAt: '2026-11-28T21:00:00.000Z' }],
   ])('a window over midnight: %s', (_name, now, expected) => {
     const found = opening(calendar([saturday]), at(now))
-    expect(found.open ? { open: true } : { open: false, opensAt: iso(found.opensAt) }).toEqual(
-      expected,
-    )
+    expect(
+      found.is === 'Open' ? { is: 'Open' } : { is: 'Closed', opensAt: iso(found.opensAt) },
+    ).toEqual(expected)
   })
 
   test('last for their duration when clocks change within them', () => {
     // On 25 October 2026 Berlin sets its clocks back at 03:00: the window of six hours ends at
     // 03:00 local time, for the second time.
     const found = calendar([{ ...saturday }])
-    expect(opening(found, at('2026-10-24T20:00:00Z')).open).toBe(true)
-    expect(opening(found, at('2026-10-25T01:59:59Z')).open).toBe(true)
-    expect(opening(found, at('2026-10-25T02:00:00Z')).open).toBe(false)
+    expect(opening(found, at('2026-10-24T20:00:00Z')).is).toBe('Open')
+    expect(opening(found, at('2026-10-25T01:59:59Z')).is).toBe('Open')
+    expect(opening(found, at('2026-10-25T02:00:00Z')).is).toBe('Closed')
   })
 
   test('several windows are combined', () => {
     const found = calendar([saturday, { start: '0 2 * * *', hours: 1 }])
-    expect(opening(found, at('2026-11-18T02:30:00Z')).open).toBe(true)
-    expect(opening(found, at('2026-11-21T22:00:00Z')).open).toBe(true)
+    expect(opening(found, at('2026-11-18T02:30:00Z')).is).toBe('Open')
+    expect(opening(found, at('2026-11-21T22:00:00Z')).is).toBe('Open')
     expect(opening(found, at('2026-11-18T03:00:00Z'))).toMatchObject({
-      open: false,
+      is: 'Closed',
       opensAt: at('2026-11-19T02:00:00Z'),
     })
   })
@@ -61,28 +61,28 @@ describe('windows and exclusions', () => {
       [saturday],
       [{ from: '2026-11-21T22:00:00Z', to: '2026-12-06T00:00:00Z' }],
     )
-    expect(opening(found, at('2026-11-21T21:30:00Z')).open).toBe(true)
+    expect(opening(found, at('2026-11-21T21:30:00Z')).is).toBe('Open')
     const shut = opening(found, at('2026-11-21T22:30:00Z'))
-    expect(shut).toMatchObject({ open: false, exclusion: { reason: 'freeze' } })
+    expect(shut).toMatchObject({ is: 'Closed', exclusion: { reason: 'freeze' } })
     // It ends within the window of 5 December.
-    expect(shut.open ? '' : iso(shut.opensAt)).toBe('2026-12-06T00:00:00.000Z')
+    expect(shut.is === 'Open' ? '' : iso(shut.opensAt)).toBe('2026-12-06T00:00:00.000Z')
   })
 
   test('without windows the policy is open except for exclusions', () => {
     const found = calendar([], [{ from: '2026-12-18T00:00:00Z', to: '2027-01-04T00:00:00Z' }])
-    expect(opening(found, at('2026-12-17T23:59:59Z')).open).toBe(true)
+    expect(opening(found, at('2026-12-17T23:59:59Z')).is).toBe('Open')
     expect(opening(found, at('2026-12-18T00:00:00Z'))).toMatchObject({
-      open: false,
+      is: 'Closed',
       opensAt: at('2027-01-04T00:00:00Z'),
     })
-    expect(opening(found, at('2027-01-04T00:00:00Z')).open).toBe(true)
+    expect(opening(found, at('2027-01-04T00:00:00Z')).is).toBe('Open')
   })
 
   test('a window that never opens is reported', () => {
     expect(
       opening(calendar([{ start: '0 0 31 2 *', hours: 1 }]), at('2026-11-21T00:00:00Z')),
     ).toEqual({
-      open: false,
+      is: 'Closed',
       exclusion: undefined,
       opensAt: undefined,
     })

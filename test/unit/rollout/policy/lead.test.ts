@@ -217,9 +217,9 @@ describe('the next opening', () => {
           )
           const found = openingFrom(openings(undefined, read), NOW.wall)
           let seen = NOW.wall
-          while (!opening(read, seen).open) seen += HOUR
+          while (opening(read, seen).is === 'Closed') seen += HOUR
           expect(iso(found?.at)).toBe(iso(seen))
-          while (opening(read, seen).open) seen += HOUR
+          while (opening(read, seen).is === 'Open') seen += HOUR
           expect(iso(found?.until)).toBe(iso(seen))
         },
       ),

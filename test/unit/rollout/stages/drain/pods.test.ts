@@ -102,7 +102,7 @@ const one = (subject: Pod, drain: DrainSpec = {}, daemonSets = true): Partial<Dr
 
 describe('filterPods', () => {
   test('evicts a pod that has a controller', () => {
-    expect(one(pod('a'))).toEqual({ action: 'evict' })
+    expect(one(pod('a'))).toEqual({ is: 'evict' })
   })
 
   test('evicts a pod whose owner is a DaemonSet of another API group', () => {
@@ -117,13 +117,13 @@ describe('filterPods', () => {
     ]
     const kruise = { ...pod('a'), metadata: { ...pod('a').metadata, ownerReferences } }
     for (const exists of [false, true])
-      expect(one(kruise, { ignoreDaemonSets: false }, exists)).toEqual({ action: 'evict' })
+      expect(one(kruise, { ignoreDaemonSets: false }, exists)).toEqual({ is: 'evict' })
   })
 
   test('leaves pods of a DaemonSet, and refuses the drain with ignoreDaemonSets: false', () => {
-    expect(one(pod('a', { owner: 'DaemonSet' }))).toMatchObject({ action: 'leave' })
+    expect(one(pod('a', { owner: 'DaemonSet' }))).toMatchObject({ is: 'leave' })
     expect(one(pod('a', { owner: 'DaemonSet' }), { ignoreDaemonSets: false })).toMatchObject({
-      action: 'refuse',
+      is: 'refuse',
       reason: expect.stringContaining('DaemonSet-managed'),
     })
   })
@@ -131,11 +131,11 @@ describe('filterPods', () => {
   test('evicts pods of a deleted DaemonSet only with force', () => {
     const orphan = pod('a', { owner: 'DaemonSet' })
     expect(one(orphan, {}, false)).toMatchObject({
-      action: 'refuse',
+      is: 'refuse',
       reason: expect.stringContaining(`the pod's DaemonSet "owner" no longer exists`),
     })
     expect(one(orphan, { force: true }, false)).toMatchObject({
-      action: 'evict',
+      is: 'evict',
       warning: 'daemonsets.apps "owner" not found',
     })
     expect(
@@ -145,12 +145,12 @@ describe('filterPods', () => {
         false,
       ),
     ).toMatchObject({
-      action: 'refuse',
+      is: 'refuse',
     })
   })
 
   test('leaves mirror pods', () => {
-    expect(one(bare('a', { mirror: true }))).toMatchObject({ action: 'leave' })
+    expect(one(bare('a', { mirror: true }))).toMatchObject({ is: 'leave' })
   })
 
   test.each([
@@ -161,60 +161,60 @@ describe('filterPods', () => {
     [{ deleteLocalData: false }, 'refuse'],
     [{ deleteLocalData: true, deleteEmptydirData: false }, 'refuse'],
   ])('with %j, a pod with an emptyDir has the verdict %s', (drain, action) => {
-    expect(one(pod('a', { emptyDir: true }), drain)).toMatchObject({ action })
+    expect(one(pod('a', { emptyDir: true }), drain)).toMatchObject({ is: action })
   })
 
   test('evicts a pod without a controller only with force', () => {
     expect(one(bare('a'))).toMatchObject({
-      action: 'refuse',
+      is: 'refuse',
       reason: expect.stringContaining('declare no controller'),
     })
     expect(one(bare('a'), { force: true })).toMatchObject({
-      action: 'evict',
+      is: 'evict',
       warning: 'deleting a pod that declares no controller',
     })
   })
 
   test.each(['Succeeded', 'Failed'])('evicts a finished pod (%s) of any kind', (phase) => {
     const strict = { ignoreDaemonSets: false, deleteEmptydirData: false }
-    expect(one(bare('a', { phase, emptyDir: true }), strict)).toEqual({ action: 'evict' })
-    expect(one(pod('a', { phase, owner: 'DaemonSet' }), strict)).toEqual({ action: 'evict' })
+    expect(one(bare('a', { phase, emptyDir: true }), strict)).toEqual({ is: 'evict' })
+    expect(one(pod('a', { phase, owner: 'DaemonSet' }), strict)).toEqual({ is: 'evict' })
   })
 
   test('waits for a terminating pod, at most skipWaitForDeleteTimeout', () => {
-    expect(one(pod('a', { goingFor: 0 }))).toEqual({ action: 'wait' })
-    expect(one(pod('a', { goingFor: 3600 }))).toEqual({ action: 'wait' })
+    expect(one(pod('a', { goingFor: 0 }))).toEqual({ is: 'wait' })
+    expect(one(pod('a', { goingFor: 3600 }))).toEqual({ is: 'wait' })
     expect(one(pod('a', { goingFor: 0 }), { skipWaitForDeleteTimeout: 60 })).toEqual({
-      action: 'wait',
+      is: 'wait',
     })
     expect(one(pod('a', { goingFor: GRACE + 60 }), { skipWaitForDeleteTimeout: 60 })).toEqual({
-      action: 'wait',
+      is: 'wait',
     })
     expect(
       one(pod('a', { goingFor: GRACE + 60.1 }), { skipWaitForDeleteTimeout: 60 }),
-    ).toMatchObject({ action: 'leave' })
+    ).toMatchObject({ is: 'leave' })
     expect(
       one(bare('a', { goingFor: GRACE + 60.1 }), { skipWaitForDeleteTimeout: 60 }),
-    ).toMatchObject({ action: 'leave' })
+    ).toMatchObject({ is: 'leave' })
   })
 
   test("evicts only pods that podSelector selects, and never one with SUC's controller label", () => {
     const podSelector = { matchLabels: { app: 'web' } }
-    expect(one(pod('a', { labels: { app: 'web' } }), { podSelector })).toEqual({ action: 'evict' })
+    expect(one(pod('a', { labels: { app: 'web' } }), { podSelector })).toEqual({ is: 'evict' })
     expect(one(bare('a', { labels: { app: 'db' } }), { podSelector })).toMatchObject({
-      action: 'leave',
+      is: 'leave',
     })
     expect(
       one(bare('a', { labels: { app: 'web', 'upgrade.cattle.io/controller': 'x' } }), {
         podSelector,
       }),
     ).toMatchObject({
-      action: 'leave',
+      is: 'leave',
     })
     expect(one(bare('a', { labels: { 'upgrade.cattle.io/controller': '' } }))).toMatchObject({
-      action: 'leave',
+      is: 'leave',
     })
-    expect(one(pod('a'), { podSelector: {} })).toEqual({ action: 'evict' })
+    expect(one(pod('a'), { podSelector: {} })).toEqual({ is: 'evict' })
   })
 
   test('returns the error of an invalid podSelector', () => {
@@ -281,9 +281,9 @@ describe('filterPods', () => {
           deleteLocalData: true,
           ignoreDaemonSets: true,
         })
-        expect(bold.some(({ action }) => action === 'refuse')).toBe(false)
+        expect(bold.some((verdict) => verdict.is === 'refuse')).toBe(false)
         for (const [i, verdict] of judge(list, drain).entries())
-          if (verdict.action === 'evict') expect(bold[i]?.action).toBe('evict')
+          if (verdict.is === 'evict') expect(bold[i]?.is).toBe('evict')
       }),
     )
   })
@@ -291,7 +291,7 @@ describe('filterPods', () => {
   test("never evicts a pod with SUC's controller label or a running mirror pod", () => {
     fc.assert(
       fc.property(pods, options, (list, drain) => {
-        for (const { pod: subject, action } of judge(list, drain)) {
+        for (const { pod: subject, is: action } of judge(list, drain)) {
           const spared = subject.metadata?.labels?.['upgrade.cattle.io/controller'] !== undefined
           const mirror = subject.metadata?.annotations !== undefined
           if (spared) expect(action).toBe('leave')
