@@ -5,7 +5,6 @@
 import { operationOfKind, usualOperationOf } from '../../api/plan/operations.ts'
 import type { NodeCounts } from '../../api/plan/status.ts'
 import { pluginPrefixes } from '../../api/reasons/advice.ts'
-import { BLOCKER_REASONS, isRoutine } from '../../api/reasons/reasons.ts'
 import { shortVersion } from '../../api/releases/short-version.ts'
 import { compareToTarget, compareVersionTexts, parseCore } from '../../api/releases/version.ts'
 import { formatTime } from '../../base/clock.ts'
@@ -45,15 +44,14 @@ import { outlookNotices } from './outlook-notices.ts'
 import { atStepOfFirst, pathProgressOf } from './path-progress.ts'
 import { reconcileOf } from './pending-nodes.ts'
 import { outdatedNotices, pausesOf, planNotices, withAwaitedPlans } from './plan-notices.ts'
+import { countsOf, groupsOf, stateOfRow, statesByNode } from './row-states.ts'
 import { withoutCommands } from './unreachable.ts'
-import type { End, Group, NodeRow, Notice, PlanRow, SkippedNode, View } from './view.ts'
+import type { End, NodeRow, Notice, PlanRow, SkippedNode, View } from './view.ts'
 
 /** With more nodes, rows would not fit on a screen. */
 const MAX_ROWS = 40
 
 const MAX_LISTED_ROLLOUTS = 10
-
-const ZONE = 'topology.kubernetes.io/zone'
 
 export interface ViewInput extends HealthInput {
   /** Also the Plans that are not shown, because they may occupy nodes. Defaults to `plans`. */
@@ -431,73 +429,4 @@ function planRow(view: ReadPlan, rows: readonly NodeRow[]): PlanRow {
     ...(waves.length === 0 ? {} : { waves }),
     ...outlookOf(view),
   }
-}
-
-function countsOf(states: readonly RowState[]): NodeCounts {
-  const count = (...wanted: RowState[]): number =>
-    states.filter((state) => wanted.includes(state)).length
-  return {
-    selected: states.length,
-    done: count('Done'),
-    inFlight: count('Blocked', 'Working'),
-    failed: count('Failed'),
-    held: count('Pending'),
-  }
-}
-
-function groupsOf(
-  states: ReadonlyMap<string, RowState>,
-  nodes: ReadonlyMap<string, NodeView>,
-  blocked: ReadonlySet<string>,
-  skipped: readonly SkippedNode[],
-): Group[] {
-  const skippedNames = new Set(skipped.map(({ name }) => name))
-  const groups = new Map<string, { nodes: string[]; phases: string }>()
-  for (const [name, state] of states) {
-    const node = nodes.get(name)
-    const zone = node?.controlPlane === true ? 'servers' : (node?.labels[ZONE] ?? 'agents')
-    const group = groups.get(zone) ?? { nodes: [], phases: '' }
-    groups.set(zone, group)
-    group.nodes.push(name)
-    // The status lists the blockers of at most 20 nodes.
-    const isBlocked =
-      (state === 'Working' && blocked.has(name)) || (state === 'Pending' && skippedNames.has(name))
-    group.phases += LETTERS[isBlocked ? 'Blocked' : state]
-  }
-  const servers = (name: string): number => (name === 'servers' ? 0 : 1)
-  return [...groups]
-    .toSorted(([a], [b]) => servers(a) - servers(b) || a.localeCompare(b, 'en', { numeric: true }))
-    .map(([name, group]) => ({ name, ...group }))
-}
-
-/** If several Plans select a node, the earliest state here wins. */
-const WORST_FIRST = ['Failed', 'Blocked', 'Working', 'Pending', 'Done'] as const
-
-type RowState = (typeof WORST_FIRST)[number]
-
-/** The letters of `Group.phases`. */
-const LETTERS: Readonly<Record<RowState, string>> = {
-  Failed: 'F',
-  Blocked: 'H',
-  Working: 'W',
-  Pending: 'P',
-  Done: 'D',
-}
-
-function statesByNode(rows: readonly NodeRow[]): ReadonlyMap<string, RowState> {
-  const states = new Map<string, RowState>()
-  for (const row of rows) {
-    const state = stateOfRow(row)
-    const other = states.get(row.name)
-    if (other === undefined || WORST_FIRST.indexOf(state) < WORST_FIRST.indexOf(other))
-      states.set(row.name, state)
-  }
-  return states
-}
-
-function stateOfRow({ phase, steps }: NodeRow): RowState {
-  if (phase === 'Done' || phase === 'Failed' || phase === 'Pending') return phase
-  // A blocked node has the blocker's reason as its last step.
-  const last = steps.at(-1)?.[0] ?? ''
-  return last in BLOCKER_REASONS && !isRoutine(last) ? 'Blocked' : 'Working'
 }
