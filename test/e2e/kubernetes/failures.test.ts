@@ -180,6 +180,9 @@ scenario(
       'it has registered again',
       async () => ![undefined, uid].includes((await s.cluster.node(node)).metadata?.uid),
     )
+    // Otherwise the old node's pod could be deleted between the stock script's copy and its
+    // restart, after which that script does nothing.
+    await s.until('the next upgrade runs', () => gate.entered.length > 1)
     gate.open()
     await s.done()
     expect(s.replaced(node)).toEqual([NEW])
