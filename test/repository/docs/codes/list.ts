@@ -57,7 +57,7 @@ export const SECTIONS: readonly Section[] = [
   {
     title: 'Findings',
     introduction:
-      '[`check`](reference/check.md) prints each finding with its fix. Only an error stops `drover upgrade`. A finding whose severity varies is an error if it would block the upgrade. "Budget" means PodDisruptionBudget.',
+      '[`check`](reference/check.md) prints each finding with its fix. Only an error stops the `upgrade` command. A finding whose severity varies is an error if it would block the upgrade. "Budget" means PodDisruptionBudget.',
     codes: new Set(FINDING_CODES),
     meanings: FINDINGS,
     severities: FINDING_SEVERITIES,
