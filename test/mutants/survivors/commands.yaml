@@ -37,15 +37,10 @@
   scenario: test/scenarios/commands/upgrade/rollback-history.test.ts
   test: becomes a rollback if that Job puts the old release back
 
-- file: src/inspect/fleet/states.ts
-  name: "statesText: never true: length === 1"
-  kind: wording
-  reason: The summary says "1 rollbacks".
-
-- file: src/inspect/fleet/table.ts
-  name: "drawTable: never true: index === 0"
-  kind: wording
-  reason: On a narrow terminal, the last heading gets its own line instead of being omitted.
+- file: src/inspect/fleet/plan-evidence.ts
+  name: "troubleIn: always true: view.state.is === 'Ok'"
+  kind: equivalent
+  reason: An unreadable state has no value. The check narrows the type.
 
 - file: src/commands/view/fleet-pages.ts
   name: "fleetSite: left out: attempt.unlink()"

@@ -26,11 +26,6 @@
   kind: equivalent
   reason: The names are keys of a map, so no two are equal.
 
-- file: src/payload/prechecks/registries-file.ts
-  name: "BOOLEAN: always true: isScalar(node)"
-  kind: equivalent
-  reason: Only a scalar has a boolean value. The check narrows the type.
-
 - file: src/payload/prechecks/rpm.ts
   name: "ownershipOf: always true: code !== 0"
   kind: equivalent

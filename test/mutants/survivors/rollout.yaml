@@ -137,11 +137,6 @@
   scenario: test/scenarios/channels/release-rules.test.ts
   test: keeps to the patches of a cluster that already runs the channel's minor version
 
-- file: src/rollout/plans/ask-channel.ts
-  name: "askChannel: never true: earlier.is === 'Failed'"
-  kind: gap
-  reason: No unit test lacks an answer from the earlier minor version's channel.
-
 - file: src/rollout/plans/node-selector.ts
   name: "selectedBy: never true: isRestartPlan(plan)"
   kind: gap
@@ -204,15 +199,10 @@
   kind: equivalent
   reason: The search finds the same window, only more slowly.
 
-- file: src/rollout/policy/restart-rules.ts
-  name: "policyInForce: never true: view.is === 'Ok'"
-  kind: gap
-  reason: No unit test has a restart that inherits a policy.
-
 - file: src/rollout/policy/rules.ts
-  name: "gateFaults: always true: check.is === 'prometheus'"
-  kind: gap
-  reason: No unit test checks that a gate's invalid selector makes the policy unusable.
+  name: "withPolicy: always true: read.is === 'Ok'"
+  kind: equivalent
+  reason: A failed read has no calendar. The check narrows the type.
 
 - file: src/rollout/reconcile/orphan.ts
   name: "orphanWait: negated: view.plan === undefined"
@@ -367,11 +357,6 @@
   kind: wording
   reason: The condition's message gains the progress as a prefix. Its status and reason are the same.
 
-- file: src/rollout/status/durations.ts
-  name: "durationToStore: always true: plan.spec.window === undefined"
-  kind: gap
-  reason: No unit test checks that durations are stored for a Plan whose only window is `spec.window`.
-
 - file: src/rollout/status/health.ts
   name: "assessHealth: bound moved: now - activeAt >= ACTIVE_MS"
   kind: gap
@@ -387,12 +372,6 @@
   name: "findMissing: negated: image === plan.spec.upgrade.image"
   kind: gap
   reason: No unit test has a chosen revision without an upgrade image.
-
-- file: src/rollout/status/notification-test.ts
-  name: "testWebhooks: always true: view.is === 'Failed' || view.testRequest === undefined || view.testRequest === recorded?.request"
-  kind: scenario
-  scenario: test/scenarios/policies/test-notification.test.ts
-  test: a second test does not report the result of the first
 
 - file: src/rollout/status/qualified.ts
   name: "withRevocations: always true: !isOvertaken"

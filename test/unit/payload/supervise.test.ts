@@ -128,6 +128,21 @@ describe('an error does not end the supervision', () => {
   })
 })
 
+test('the service is not restarted if its first restart cannot be recorded', async () => {
+  const machine = server(GOOD)
+  const files = machine.host.machine
+  const write: MachineFiles['write'] = (path, text) => {
+    if (text.includes('"restartAt":')) throw new Error(`EIO: ${path}`)
+    files.write(path, text)
+  }
+  const host = { ...machine.host, machine: { ...files, write } }
+
+  const { result } = await run({ ...machine, host })
+
+  expect(result).toMatchObject({ result: 'Failed', message: expect.stringContaining('EIO') })
+  expect(wasRestarted(machine)).toBe(false)
+})
+
 describe('a slow start', () => {
   const QUICK = { timeoutMs: 30_000, maxWaitMs: 150_000, stableMs: 1000 }
 

@@ -144,6 +144,16 @@ test('a release that boots the machine twice is given up', async () => {
   expect([runningVersion(machine), installedFiles(machine)]).toEqual([OLD, []])
 })
 
+test('a pod that follows the second swap does not wait for the old release', async () => {
+  const machine = machineWith({ version: NEW })
+  await interrupt(machine)
+  boot(machine)
+  await interrupt(machine)
+
+  expect((await run(machine)).result.result).toBe('Upgraded')
+  expect(runningVersion(machine)).toBe(NEW)
+})
+
 test('the next pod restarts nothing while the old release is still starting', async () => {
   const machine = machineWith({ version: NEW }, 'server')
   await interrupt(machine)

@@ -1,5 +1,6 @@
 /** Which contexts count as one cluster. */
 import { expect, test } from '@jest/globals'
+import { plansPath } from '../../../../src/api/names.ts'
 import { TransportError } from '../../../../src/base/errors.ts'
 import type { Request } from '../../../../src/base/process.ts'
 import { pollClusters } from '../../../../src/inspect/fleet/identity.ts'
@@ -78,6 +79,19 @@ test('clusters that were cloned from one snapshot stay apart', async () => {
   const clones = [100, 5_000, 90].map((revision) => clusterWith('same', { revision }))
   const { clusters } = await follow({ a: clones[0]!, b: clones[1]!, c: clones[2]! })
   expect(await clusters()).toEqual(['a:a', 'b:b', 'c:c'])
+})
+
+test('clusters that show no UID at all stay apart', async () => {
+  const blank: Cluster = { plans: [], revision: 100, isIdle: true }
+  const { clusters } = await follow({ a: blank, b: { ...blank } })
+  expect(await clusters()).toEqual(['a:a', 'b:b'])
+})
+
+test('a single context is not asked for its identity', async () => {
+  const { fleet, requests } = fleetWith({ a: [] }, virtualClock())
+  const read = plansReader({ ...fleet, namespace: 'system-upgrade' })
+  await pollClusters(fleet, read, new AbortController().signal, { once: true }).tried
+  expect(requests.map(({ path }) => path)).toEqual([plansPath('system-upgrade')])
 })
 
 test('a cluster is reachable for as long as one of its contexts is', async () => {

@@ -1,6 +1,7 @@
 /** Clusters that refuse one of the requests for their row. */
 import { expect, test } from '@jest/globals'
 import type { Transport } from '../../../../src/base/process.ts'
+import { plansReader } from '../../../../src/inspect/fleet/members.ts'
 import { rowReader } from '../../../../src/inspect/fleet/rows.ts'
 import { virtualClock } from '../../../../src/sandbox/clock.ts'
 import { fleetWith, planWith, v } from '../../../support/fleet/kit.ts'
@@ -30,4 +31,11 @@ test('a refused list is not mistaken for an empty one', async () => {
 
 test("without the API server's version, that of the complete Plans is shown", async () => {
   expect(await rowWhen('/version', 403)).toMatchObject({ state: 'Done', version: v('33.5') })
+})
+
+test('an invalid list starts no search for another namespace', async () => {
+  const { fleet, requests } = fleetWith({ a: [{}] }, virtualClock())
+  const read = plansReader(fleet)(fleet.members[0]!, new AbortController().signal)
+  await expect(read).rejects.toThrow('the list of Plans is invalid')
+  expect(requests).toHaveLength(1)
 })

@@ -64,6 +64,12 @@ test('the version is the old one until all nodes have left it, and nodes count o
   ])
 })
 
+test('a target that is too long for a version is left out', async () => {
+  const latestVersion = `v1.33.5-${'x'.repeat(100)}`
+  const { view } = await followed({ a: [planWith({ status: { latestVersion } })] })
+  expect(view().clusters).toMatchObject([{ version: v('33.4'), target: undefined }])
+})
+
 test('a named Plan is stalled if the Plan that it waits for is', async () => {
   const waits = blockedBy('WaitingForPlan', 'cluster', { blockedBy: 'Plan/system-upgrade/servers' })
   const a = [

@@ -78,6 +78,18 @@ test('a server without etcd does not need the image of etcd', async () => {
   )
 })
 
+test('nothing is pulled for a static pod that runs an image of another repository', async () => {
+  const machine = rke2Machine('server')
+  const path = '/var/lib/rancher/rke2/agent/pod-manifests/etcd.yaml'
+  const manifest = machine.host.machine.text(path) ?? ''
+  machine.file(path, manifest.replace('rancher/hardened-etcd', 'own/etcd'))
+  carry(machine, RELEASE)
+  expect((await run(machine, 'prepare')).result.result).toBe('Prepared')
+  expect(pulled(machine)).toEqual(
+    [IMAGES['kube-apiserver'], IMAGES.runtime].map((image) => `index.docker.io/${image}`),
+  )
+})
+
 describe('an agent that has downloaded its runtime image', () => {
   const agent = (): Machine => {
     const machine = rke2Machine()

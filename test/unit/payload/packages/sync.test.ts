@@ -143,6 +143,17 @@ test.each([
   expect((await run(machine, 'prepare', SYNC)).result.result).toBe('Prepared')
 })
 
+test('once the binary is in place, unsigned packages are only a warning', async () => {
+  const [machine, packages] = dnfMachine({ version: NEW })
+  machine.file(BINARY, program({ version: NEW }))
+  packages.isSigned = false
+  expect((await run(machine, 'upgrade', SYNC)).result).toMatchObject({
+    result: 'Upgraded',
+    packageWarning: expect.stringContaining('is not signed'),
+  })
+  expect(packages.transactions).toBe(0)
+})
+
 test('the download for another release is replaced', async () => {
   const [machine, packages] = dnfMachine({ version: NEXT_MINOR })
   await run(machine, 'prepare', SYNC)

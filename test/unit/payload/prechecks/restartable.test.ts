@@ -108,6 +108,7 @@ describe('files', () => {
     [CONFIG, 'kubelet-arg: [config=/etc/none]', ', line 1: config in kubelet-arg names a path'],
     [REGISTRIES, WITH_TAB, ', line 3: invalid YAML'],
     [REGISTRIES, 'mirrors:\n  a:\n    endpoint: hunter2\n', ', line 3: expected a list'],
+    [REGISTRIES, 'configs: {a: {auth: {password: [hunter2]}}}', ', line 1: expected a text'],
     [REGISTRIES, 'configs: {a: {tls: {insecure_skip_verify: "true"}}}', ', line 1: expected true'],
     [DROP_IN, WITH_TAB, ', line 3: invalid YAML'],
     [DROP_IN, 'apiVersion: kubelet.config.k8s.io/v1beta1\nkind: Kubelet\n', " needs 'apiVersion"],

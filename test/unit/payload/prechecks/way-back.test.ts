@@ -1,5 +1,6 @@
 /** A requested rollback, and what etcd's real cluster version allows. */
 import { expect, test } from '@jest/globals'
+import type { Host } from '../../../../src/payload/machine/host.ts'
 import { B, DB, k3sMachine } from '../k3s-machine.ts'
 import { carry, lastingSteps, NEW, OLD, rke2Machine, run } from '../../../support/payload/kit.ts'
 import { imagesOf } from '../../../support/payload/machine.ts'
@@ -97,4 +98,15 @@ test('--allow-downgrade still accepts an older minor version with the same etcd'
   machine.file(`${DB}/etcd/member/snap/db`, AT_35)
   carry(machine, { version: 'v1.32.9+k3s1', carries: B }, 'k3s')
   expect((await run(machine, 'prepare', { allowDowngrade: true })).result.result).toBe('Prepared')
+})
+
+test('a server whose process does not tell its version can still go forward', async () => {
+  const machine = rke2Machine('server')
+  carry(machine, { version: NEW })
+  const runBinary: Host['runBinary'] = async (where, path, ...rest) => {
+    const ran = await machine.host.runBinary(where, path, ...rest)
+    return path.startsWith('/proc/') ? { ...ran, code: 1 } : ran
+  }
+  const { result } = await run({ ...machine, host: { ...machine.host, runBinary } }, 'prepare')
+  expect(result.result).toBe('Prepared')
 })

@@ -3,12 +3,17 @@ import { expect, test } from '@jest/globals'
 import { SETTING_RISKS } from '../../../../src/api/releases/known-settings.ts'
 import { parseTarget } from '../../../../src/operate/planning/parse-target.ts'
 import { nodeView } from '../../../../src/controller/watch/views.ts'
-import { optionRisks, riskWarnings } from '../../../../src/rollout/guards/known-risks.ts'
+import {
+  optionRisks,
+  riskWarnings,
+  warnAboutRisks,
+} from '../../../../src/rollout/guards/known-risks.ts'
 import { refusalOf } from '../../../../src/rollout/guards/refusal.ts'
 import { readPlans } from '../../../../src/rollout/plans/read.ts'
 import { allBlockers } from '../../../../src/rollout/recheck.ts'
 import { createReconcile } from '../../../../src/rollout/reconcile/reconcile.ts'
 import { aNode, aPlan, aWorld } from '../../../support/rollout/build.ts'
+import { inReconcile } from '../one-reconcile.ts'
 
 type Step = readonly [from: string, to: string]
 
@@ -155,4 +160,11 @@ test('a harmless option beside a rejected one is not reported', () => {
   expect(reports.map(({ message }) => message)).toEqual([
     `${to} does not start with --cloud-config for kubelet, which node a has configured`,
   ])
+})
+
+test('a warning becomes an event only once', () => {
+  const [from, version] = rke2(37)
+  const setup = { plan: aPlan('p', { version }), nodes: [nodeWith('server', from)] }
+  expect(inReconcile(setup, warnAboutRisks).events).toEqual(['KnownRisk'])
+  expect(inReconcile({ ...setup, lastedMs: 1000 }, warnAboutRisks).events).toEqual([])
 })

@@ -48,6 +48,14 @@ test('a node in progress does not end a degradation', () => {
   ])
 })
 
+test('a further fault in a degraded cluster is a new episode only once it is Down', () => {
+  const faults = () => [fault(), fault({ name: 'ingress' })]
+  const episodesAfter = (minutes: number) =>
+    play({ minutes, health: DEGRADED, faults }).planState.health?.episodes
+  expect(episodesAfter(0)).toBeUndefined()
+  expect(episodesAfter(14)).toBe(1)
+})
+
 test('a node that was off before stays AlreadyDown', () => {
   const health = { ...WATCH, round: 1, phase: 'Active', baseline: {}, offline: ['Node/b'] }
   expect(componentsOf({ minutes: 7, health, nodes: () => [done('a'), off('b')] })).toEqual([

@@ -2,6 +2,7 @@
 import { describe, expect, test } from '@jest/globals'
 import type { PlanState } from '../../../../src/api/state/plan-state.ts'
 import type { Secret } from '../../../../src/kube/objects/types.ts'
+import { peersOn } from '../../../../src/rollout/plans/peers.ts'
 import { createReconcile } from '../../../../src/rollout/reconcile/reconcile.ts'
 import type { Fresh } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../../src/rollout/plans/read.ts'
@@ -185,4 +186,12 @@ test('upgrade images of Kubernetes are for Linux only; other images may run on W
     [1, 1],
     [2, 0],
   ])
+})
+
+test('a Plan whose state is unreadable is not a peer on its channel', () => {
+  const spec = { version: '', channel: URL }
+  const state = { is: 'Failed', error: 'invalid JSON' } as const
+  const plans = [aPlan('p', spec), { ...aPlan('q', spec), state }]
+  const peers = peersOn(URL, createReconcile(aWorld({ plans })))
+  expect(peers.map(({ key }) => key)).toEqual(['system-upgrade/p'])
 })

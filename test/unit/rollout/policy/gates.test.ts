@@ -350,6 +350,17 @@ describe('podsAbsent', () => {
     )
   })
 
+  test('with onNode lets only one other node pull in place of a held node', () => {
+    const nodes = ['a', 'b', 'c', 'd', 'e', 'f', 'g'].map((name) => aNode(name))
+    const start = world(true)
+    // Node b is first in the queue, and only it has the image.
+    const pulled = start.pods.slice(1)
+    const step = { after: 1000, seen: pods('b') }
+    const decision = run({ ...start, nodes, pods: pulled }, [step, step])
+    // Two nodes pull for the free slots, and two pull ahead.
+    expect(actions(decision, 'createPod')).toHaveLength(4)
+  })
+
   test('with onNode counts stableFor for each node separately', () => {
     const start = world(true, '1m')
     const steps = [pods('a'), pods('a'), pods('a'), pods('a'), pods('a')].map((seen) => ({

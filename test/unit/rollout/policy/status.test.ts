@@ -2,7 +2,9 @@ import { expect, test } from '@jest/globals'
 import { decodePolicy } from '../../../../src/api/policy/decode-policy.ts'
 import type { PolicyStatus } from '../../../../src/api/policy/policy.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
-import { actions, aNode, aPlan, aWorld } from '../../../support/rollout/build.ts'
+import { createReconcile } from '../../../../src/rollout/reconcile/reconcile.ts'
+import { testWebhooks } from '../../../../src/rollout/status/notification-test.ts'
+import { actions, aNode, aPlan, aPolicy, aWorld } from '../../../support/rollout/build.ts'
 
 function statusWrites(
   policies: readonly { name: string; spec: object; status?: PolicyStatus; namespace?: string }[],
@@ -96,4 +98,13 @@ test('keeps the time at which the condition changed', () => {
 
 test('is not written for policies in other namespaces', () => {
   expect(statusWrites([{ name: 'default', spec: {}, namespace: 'elsewhere' }])).toEqual([])
+})
+
+test('keeps the result of a test notification whose annotation is gone, and sends no other', () => {
+  const notificationTest = { request: '1', webhooks: [] }
+  const policy = aPolicy({})
+  const view = { ...policy, status: { ...policy.status, notificationTest } }
+  const reconcile = createReconcile(aWorld({ policies: [view] }))
+  expect(testWebhooks(view, reconcile)).toEqual(notificationTest)
+  expect(reconcile.decision().notifications).toEqual([])
 })

@@ -133,6 +133,12 @@ describe('the baseline', () => {
     expect(inReconcile(probed, probeToStore).result).toBeUndefined()
   })
 
+  test('stays in the Plan while the version is unknown', () => {
+    const state = { probe: { hash, baseline: { node: 'a', passed: ALL } } }
+    const setup = { ...probed, state, rollout: { hash: '' } }
+    expect(inReconcile(setup, probeToStore).result).toBeUndefined()
+  })
+
   test.each([
     [NEW, 'ClusterSettling', ['createPod']],
     [OLD, undefined, []],
@@ -164,6 +170,12 @@ describe('after the upgrade', () => {
       reason: 'NetworkBroken',
       message: expect.stringContaining('cannot start'),
     })
+  })
+
+  test('a pod that crashes is replaced only when its round is over', () => {
+    const crashed = { phase: 'Failed', exit: { code: 1, reason: 'Error', message: '' } }
+    expect(withPods([crashed], verify).does).toEqual([])
+    expect(withPods([crashed], verify, { lastedMs: 60_000 }).does).toContain('createPod')
   })
 
   test('a pending probe marks the node as only waiting for its last checks', () => {

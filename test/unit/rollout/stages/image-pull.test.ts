@@ -12,8 +12,10 @@ import {
   aPulled,
   aWorld,
   hashOf,
+  NEW,
   NOW,
 } from '../../../support/rollout/build.ts'
+import { inReconcile, rollbackPlan } from '../one-reconcile.ts'
 
 const plan = aPlan('p')
 const HASH = hashOf(plan)
@@ -145,6 +147,22 @@ describe('the pod that pulls the image', () => {
       pull({ pod: { labels: { 'drover.io/role': 'pull', 'drover.io/node': 'b' } } }).says,
     ).toMatch(/would have the same name as the Job for node b/)
   })
+})
+
+test('in a rollback, a node that is not Ready has two minutes to start its pull pod', () => {
+  const rollback = rollbackPlan()
+  const name = pullPodName('p', 'a', hashOf(rollback))
+  const setup = {
+    plan: rollback,
+    nodes: [aNode('a', { ready: 'False', kubeletVersion: NEW })],
+    pods: [aPulled(name, 'a', { pulled: false, phase: 'Pending' })],
+  }
+  const reasonAfter = (lastedMs: number) =>
+    inReconcile({ ...setup, lastedMs }, (rollout, reconcile, node) =>
+      requireImageOnNode(rollout, node, { left: 1, ahead: 0, slow: 0, failed: 0 }, reconcile),
+    ).result?.reason
+  expect(reasonAfter(119_999)).toBe('Pulling')
+  expect(reasonAfter(120_000)).toBe('NodeNotReady')
 })
 
 test('one dry run of the apply pod counts for all nodes; it is repeated before its answer is forgotten, and soon after a refusal', () => {

@@ -41,6 +41,10 @@ test('the first K3s server waits until the only CoreDNS pod is detached', () => 
   ).toMatchObject(CONTINUES)
 })
 
+test('nothing is detached before the pods and budgets have been read', () => {
+  expect(beforeUpgrade(new Map())).toMatchObject({ does: [], waitsFor: 'WaitingForWorkload' })
+})
+
 test('a pod that is not in the list of its node is awaited', () => {
   expect(beforeUpgrade(podReads('a', []))).toMatchObject({
     does: [],

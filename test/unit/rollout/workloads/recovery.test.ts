@@ -1,5 +1,6 @@
 /** How a rollout follows the workloads that its drains have moved. */
 import { describe, expect, test } from '@jest/globals'
+import { blocker } from '../../../../src/api/reasons/reasons.ts'
 import { toTagForm } from '../../../../src/api/releases/version.ts'
 import { requireWorkloadsWorking } from '../../../../src/rollout/guards/workloads.ts'
 import type { PresentWorkload, WorkloadPod } from '../../../../src/rollout/reconcile/workload.ts'
@@ -141,6 +142,17 @@ test.each([
   expect(effects.does).toEqual(does)
 })
 
+test('a replacement that is still starting beside its sibling is not rescheduled', () => {
+  const work = { moved: { at: NOW.wall, ready: { [WEB]: 2 } }, provenAt: TIME }
+  const pod = aReplica('c2', { ...STARTING, createdAt: NOW.wall - 1000 })
+  const nodes = [aNode('a', claimed('a', work)), aNode('c')]
+  const effects = inReconcile(
+    { ...moved([ready, pod], { usesHostNetwork: true }), nodes },
+    (rollout, reconcile, node) => requireWorkloadsReturned(startedOn(node, rollout), reconcile),
+  )
+  expect(effects).toMatchObject({ result: { phase: 'Verifying' }, does: [] })
+})
+
 describe('a stall', () => {
   const workloads = { hash, retrySeen: '', stalled: { [WEB]: 2 }, accepted: [DB] }
   const storedState = (setup: Setup) =>
@@ -188,6 +200,14 @@ describe('a stall', () => {
     expect(storedState({ ...recovered, rollout: { hash: '' } })).toBeUndefined()
   })
 
+  test('stays while the policy is unreadable', () => {
+    const problem = blocker('PolicyUnreadable', 'invalid')
+    const { result } = inReconcile({ ...recovered, state: { workloads } }, (rollout, reconcile) =>
+      stallsToStore({ ...rollout, rules: { ...rollout.rules, problem } }, reconcile),
+    )
+    expect(result).toBeUndefined()
+  })
+
   test('ends with the next version, as does what a retry has accepted', () => {
     expect(storedState({ ...moved([ready]), rollout: { hash: 'next' } })).toEqual({
       hash: 'next',
@@ -207,6 +227,10 @@ describe('a shortfall', () => {
     expect(storedState({ ...moved([ready, aReplica('b1', FAILING)]), state: {} })).toEqual(
       shortfalls,
     )
+  })
+
+  test('stays until the workload has been read', () => {
+    expect(storedState({ policy: PROTECT })).toBeUndefined()
   })
 
   test('ends with the recovery, unless the version is unknown', () => {

@@ -13,6 +13,7 @@ import {
   NOW,
   settings,
 } from '../../../../support/rollout/build.ts'
+import { inReconcile, type Setup } from '../../one-reconcile.ts'
 
 const ended = (exitCode: number, reason = 'Error', message = ''): Partial<PodView> =>
   podView({
@@ -101,6 +102,17 @@ test('a failure is over once the next pod has lasted for a minute', () => {
   const pods = [ended(1), { phase: 'Running' }]
   expect(said(pods, { ageMs: 59_999 })).toBe(`${ONE} with exit code 1`)
   expect(said(pods, { ageMs: 60_000 })).toBe(EARLIER)
+})
+
+test('a failed pod becomes an event only once', () => {
+  const pods = [aPulled('pod', 'a', ended(128, 'StartError', 'no sh'))]
+  const running = blocker('Upgrading', 'running')
+  const eventsOf = (setup: Setup) =>
+    inReconcile(setup, (rollout, reconcile, node) =>
+      withPodFailures(running, { role: 'upgrade', rollout, node, pods }, reconcile),
+    ).events
+  expect(eventsOf({})).toEqual(['PodsFailing'])
+  expect(eventsOf({ lastedMs: 1000 })).toEqual([])
 })
 
 test('the silence of a node matters more than its failed pods', () => {
