@@ -158,7 +158,7 @@ export function testCommands(commands: () => string, programs: readonly string[]
   })
 
   test('drover demo starts to upgrade nodes', async () => {
-    const { child } = await start('drover demo', /server-plan\/server-\d/)
+    const { child } = await start('drover demo', /server-\d: (?:Preflight|Upgrading)/)
     expect(await interrupt(child)).toBe(1)
   })
 
