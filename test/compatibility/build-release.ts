@@ -3,10 +3,10 @@
  * itself.
  */
 import { execFile } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { cacheFolder } from '../support/cache.ts'
+import { cacheFolder, finishFolder } from '../support/cache.ts'
 import { root } from '../support/root.ts'
 import { recordedReleases } from './recordings.ts'
 
@@ -56,8 +56,7 @@ export async function buildRelease(commit: string): Promise<string> {
     await run(unfinished, 'tar', '-xf', 'source.tar')
     rmSync(join(unfinished, 'source.tar'))
     await run(unfinished, 'npm', 'run', 'build')
-    // Another process may have built the same commit in the meantime.
-    if (!existsSync(folder)) renameSync(unfinished, folder)
+    finishFolder(unfinished, folder)
   } finally {
     rmSync(unfinished, { recursive: true, force: true })
   }

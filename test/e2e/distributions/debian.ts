@@ -1,8 +1,8 @@
 /** The root folder of the machines: a minimal Debian, built once. */
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { cacheFolder } from '../../support/cache.ts'
+import { cacheFolder, finishFolder } from '../../support/cache.ts'
 
 /** Newer versions of systemd do not start with cgroup v1. */
 const SUITE = 'bookworm'
@@ -51,7 +51,7 @@ export function bootstrapDebian(
       stdio: 'pipe',
     })
     adjust?.(unfinished)
-    renameSync(unfinished, root)
+    finishFolder(unfinished, root)
   } finally {
     rmSync(unfinished, { recursive: true, force: true })
   }

@@ -3,11 +3,11 @@
  * takes seconds instead of minutes.
  */
 import { execFile } from 'node:child_process'
-import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { codeOf } from '../../../src/base/errors.ts'
-import { cacheFolder } from '../../support/cache.ts'
+import { cacheFolder, finishFolder } from '../../support/cache.ts'
 
 /**
  * The exact package versions, so that a new package cannot change the result of a test. 1.24 is
@@ -72,8 +72,7 @@ export async function installPackaged(
       { timeout: INSTALL_MS },
     )
     writeFileSync(join(unfinished, 'kube'), LAUNCHER, { mode: 0o755 })
-    // Another process may have installed the same version in the meantime.
-    if (!existsSync(launcher)) renameSync(unfinished, folder)
+    finishFolder(unfinished, folder)
   } catch (error) {
     if (codeOf(error) !== 'ENOENT') throw error
     throw new Error(`Kubernetes ${minor} is installed with micromamba, which is not on the PATH`, {

@@ -11,11 +11,10 @@ import {
   mkdtempSync,
   readdirSync,
   realpathSync,
-  renameSync,
   rmSync,
 } from 'node:fs'
-import { homedir } from 'node:os'
 import { basename, delimiter, dirname, join } from 'node:path'
+import { cacheFolder, finishFolder } from '../../support/cache.ts'
 
 /** The libraries are those that a minimal Debian lacks. */
 const PACKAGES = [
@@ -36,7 +35,7 @@ const DOWNLOAD_MS = 300_000
 /** Unpacks the packages into the user's cache, once. Throws with apt-get's output. */
 export function unpackPackages(say: (text: string) => void): string {
   const name = ['node', process.arch, ...PACKAGES].join('-')
-  const folder = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'drover', name)
+  const folder = join(cacheFolder(), name)
   if (existsSync(folder)) return folder
   say(`downloading ${PACKAGES.join(', ')} (once; they are unpacked into ${folder}, not installed)`)
   mkdirSync(dirname(folder), { recursive: true })
@@ -62,7 +61,7 @@ export function unpackPackages(say: (text: string) => void): string {
     const root = join(unfinished, 'root')
     for (const deb of readdirSync(debs))
       execFileSync('dpkg-deb', ['--extract', join(debs, deb), root])
-    renameSync(root, folder)
+    finishFolder(root, folder)
   } finally {
     rmSync(unfinished, { recursive: true, force: true })
   }
