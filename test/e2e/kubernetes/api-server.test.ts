@@ -8,7 +8,9 @@ const test = testNeeding('api-server', 'audit-log')
 
 const AGENTS = 40
 const CONCURRENCY = 5
-const NODES_EACH = 5
+const SIGNALS = ['SIGKILL', 'SIGTERM', 'SIGKILL', 'SIGTERM'] as const
+/** Each outage comes halfway through a batch. */
+const BATCH = AGENTS / SIGNALS.length
 
 let cluster: Cluster | undefined
 
@@ -30,15 +32,19 @@ describe('an API server that goes away', () => {
         ({ metadata }) => metadata?.labels?.['plan.upgrade.cattle.io/agents'] !== undefined,
       ).length
     const killedAt: number[] = []
+    const agents = Array.from({ length: AGENTS }, (_, index) => `agent-${index + 1}`)
 
+    // Without the holds, the rollout could end before the last outage.
+    await own.kubectl('annotate', 'nodes', ...agents, 'drover.io/hold=true')
     await own.apply(agentPlan({ concurrency: CONCURRENCY }))
-    for (const signal of ['SIGKILL', 'SIGTERM', 'SIGKILL', 'SIGTERM'] as const) {
-      const from = await done()
+    for (const [round, signal] of SIGNALS.entries()) {
+      const from = round * BATCH
+      await own.kubectl('annotate', 'nodes', ...agents.slice(from, from + BATCH), 'drover.io/hold-')
       // After several outages in a row, the cluster's own controllers and scheduler wait up to a
       // minute between retries.
       await own.until(
         `nodes are finished before ${signal}`,
-        async () => (await done()) >= from + NODES_EACH,
+        async () => (await done()) >= from + BATCH / 2,
         300,
       )
       if (signal === 'SIGKILL') killedAt.push(Date.now())
