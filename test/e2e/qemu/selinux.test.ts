@@ -55,15 +55,18 @@ test('SELinux is enforcing, and the control groups are v2', async () => {
   expect(await labelOf('/usr/local/bin')).toBe('system_u:object_r:bin_t:s0')
 })
 
-test('prepare leaves nothing behind, and an upgrade keeps the label', async () => {
+test('prepare only stages the binary, and an upgrade keeps the label', async () => {
   expect(await runPayload(guest, 'prepare', 'good')).toMatchObject({ result: 'Prepared' })
-  expect(await guest.run('test ! -e /var/lib/drover; ls -A /usr/local/bin')).toBe('rke2')
+  expect(await guest.run('test ! -e /var/lib/drover; ls -A /usr/local/bin')).toBe(
+    '.rke2.drover-staged\nrke2',
+  )
 
   expect(await runPayload(guest, 'upgrade', 'good')).toMatchObject({ result: 'Upgraded' })
 
   expect(await runningVersion()).toContain(RELEASES.good.version)
   expect(await labelOf(BINARY)).toBe(LABEL)
   expect(await labelOf(`${BINARY}.drover-previous`)).toBe(LABEL)
+  expect(await guest.run('ls -A /usr/local/bin')).not.toContain('staged')
 })
 
 /** Deletes the container once the broken release is installed. Returns the container's log. */
