@@ -227,10 +227,17 @@ function inspect(module: Node): Found {
   return found
 }
 
+const isNode = (value: unknown): value is Node => typeof value === 'object' && value !== null
+
+/** This runs millions of times, and `flat` would take most of the test's time. */
 function children(node: Node): readonly Node[] {
-  return Object.values(node)
-    .flat()
-    .filter((child): child is Node => typeof child === 'object' && child !== null)
+  const found: Node[] = []
+  for (const key in node) {
+    const value = node[key]
+    if (Array.isArray(value)) found.push(...value.filter(isNode))
+    else if (key !== 'span' && isNode(value)) found.push(value)
+  }
+  return found
 }
 
 /** Names that the file binds itself, which hide the global ones. */
