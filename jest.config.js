@@ -6,7 +6,7 @@ import { PROJECTS } from './test/projects.js'
 process.env.TZ = 'UTC'
 
 const shared = {
-  testEnvironment: '<rootDir>/test/support/environment.js',
+  testEnvironment: '<rootDir>/test/support/jest/environment.js',
   roots: ['<rootDir>/test'],
   testMatch: ['**/*.test.ts'],
   extensionsToTreatAsEsm: ['.ts'],
@@ -27,8 +27,16 @@ const shared = {
   },
 }
 
+/** These have hundreds of files, which run Drover inside the worker's process. */
+const OUTSIDE_SANDBOX = new Set(['unit', 'compatibility', 'promises'])
+const outsideSandbox = { testRunner: '<rootDir>/test/support/jest/runner.js' }
+
 export default {
-  projects: PROJECTS.map((project) => ({ ...shared, ...project })),
+  projects: PROJECTS.map((project) => ({
+    ...shared,
+    ...project,
+    ...(OUTSIDE_SANDBOX.has(project.displayName) ? outsideSandbox : {}),
+  })),
   // By default Jest leaves one core idle, which is half of the capacity when there are two.
   maxWorkers: '100%',
   // In ESM mode a worker keeps about 20 MB per test file (jest#14605); restart workers before that

@@ -1,0 +1,48 @@
+/**
+ * Runs a test file with jest-circus, but outside Jest's sandbox. In the sandbox, each file loads
+ * hundreds of modules again, and V8 optimizes them again, which takes longer than the tests.
+ *
+ * In return, a test must restore any global that it changes without `jest.spyOn`, and cannot mock
+ * modules or timers. Jest measures no coverage here.
+ */
+import { createRequire } from 'node:module'
+import { ModuleMocker } from 'jest-mock'
+import { importTestFile } from './modules.js'
+
+const require = createRequire(import.meta.url)
+const { default: runWithCircus } = require('jest-circus/runner')
+
+const TIMEOUT = Symbol.for('TEST_TIMEOUT_SYMBOL')
+/** jest-circus keeps a file's state in globals with these symbols. */
+const CIRCUS_STATE = new Set(['JEST_STATE_SYMBOL', 'EVENT_HANDLERS', TIMEOUT.description])
+
+export default function runFile(globalConfig, config, _sandbox, sandboxRuntime, ...rest) {
+  const jest = Object.assign(new ModuleMocker(globalThis), {
+    setTimeout(ms) {
+      globalThis[TIMEOUT] = ms
+    },
+  })
+  const globals = { jest }
+  const sourceMaps = sandboxRuntime.getSourceMaps()
+  const runtime = {
+    requireInternalModule: requireAgain,
+    requireModule: require,
+    setGlobalsForRuntime: (ofCircus) => Object.assign(globals, ofCircus),
+    unstable_shouldLoadAsEsm: () => true,
+    unstable_importModule: (path) => importTestFile(path, { config, globals, sourceMaps }),
+    enterTestCode: () => sandboxRuntime.enterTestCode(),
+    leaveTestCode: () => sandboxRuntime.leaveTestCode(),
+  }
+  const result = runWithCircus(globalConfig, config, { global: globalThis }, runtime, ...rest)
+  // With `await`, Jest would quote this file as the place of a timeout.
+  return result.finally(() => {
+    jest.restoreAllMocks()
+    for (const symbol of Object.getOwnPropertySymbols(globalThis))
+      if (CIRCUS_STATE.has(symbol.description)) delete globalThis[symbol]
+  })
+}
+
+function requireAgain(path) {
+  delete require.cache[path]
+  return require(path)
+}
