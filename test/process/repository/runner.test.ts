@@ -60,6 +60,16 @@ function write(path: string, text: string) {
   writeFileSync(join(folder, path), text)
 }
 
+function runJest(...args: string[]) {
+  const { stdout, stderr } = spawnSync(
+    process.execPath,
+    [`${root}node_modules/jest/bin/jest.js`, '--runInBand', '--json', ...args],
+    { cwd: folder, encoding: 'utf8', env: { ...process.env, FORCE_COLOR: '0' }, timeout: 240_000 },
+  )
+  if (stdout === '') throw new Error(stderr)
+  return JSON.parse(stdout)
+}
+
 beforeAll(() => {
   for (const [path, text] of Object.entries(FILES)) write(path, text)
   // Jest begins with the largest files, so the passing ones come after the failures.
@@ -71,14 +81,7 @@ beforeAll(() => {
     const unit = config.projects.find(({ displayName }) => displayName === 'unit')
     export default { ...unit, cacheDirectory: 'cache', testTimeout: config.testTimeout }`,
   )
-  const { stdout, stderr } = spawnSync(
-    process.execPath,
-    [`${root}node_modules/jest/bin/jest.js`, '--runInBand', '--json'],
-    { cwd: folder, encoding: 'utf8', env: { ...process.env, FORCE_COLOR: '0' }, timeout: 240_000 },
-  )
-  if (stdout === '') throw new Error(stderr)
-  for (const result of JSON.parse(stdout).testResults)
-    results.set(basename(result.name, '.test.ts'), result)
+  for (const result of runJest().testResults) results.set(basename(result.name, '.test.ts'), result)
 })
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
@@ -97,4 +100,10 @@ test.each(FAILURES)('a failure is reported with its cause: %s', (name, _, cause)
     status: 'failed',
     message: expect.stringContaining(cause),
   })
+})
+
+test('coverage is measured', () => {
+  const { coverageMap } = runJest('first', '--coverage', '--coverageReporters=none')
+
+  expect(Object.keys(coverageMap)).toContain(join(folder, 'src/users.ts'))
 })

@@ -1,9 +1,9 @@
 /**
  * Runs a test file with jest-circus, but outside Jest's sandbox. In the sandbox, each file loads
- * hundreds of modules again, and V8 optimizes them again, which takes longer than the tests.
+ * hundreds of modules again, and V8 optimizes them again, which takes longer than most tests.
  *
  * In return, a test must restore any global that it changes without `jest.spyOn`, and cannot mock
- * modules or timers. Jest measures no coverage here.
+ * modules or timers.
  */
 import { createRequire } from 'node:module'
 import { ModuleMocker } from 'jest-mock'
@@ -16,7 +16,11 @@ const TIMEOUT = Symbol.for('TEST_TIMEOUT_SYMBOL')
 /** jest-circus keeps a file's state in globals with these symbols. */
 const CIRCUS_STATE = new Set(['JEST_STATE_SYMBOL', 'EVENT_HANDLERS', TIMEOUT.description])
 
-export default function runFile(globalConfig, config, _sandbox, sandboxRuntime, ...rest) {
+export default function runFile(globalConfig, config, sandbox, sandboxRuntime, ...rest) {
+  // Shared modules are not instrumented, and are not loaded again after an edit.
+  if (globalConfig.collectCoverage || globalConfig.watch || globalConfig.watchAll)
+    return runWithCircus(globalConfig, config, sandbox, sandboxRuntime, ...rest)
+
   const jest = Object.assign(new ModuleMocker(globalThis), {
     setTimeout(ms) {
       globalThis[TIMEOUT] = ms
