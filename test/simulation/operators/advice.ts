@@ -2,6 +2,7 @@
 import { PLANS } from '../../support/names.ts'
 import { isMachineUnwell, type OperatedCluster } from './cluster.ts'
 import { type FinishedCommand, type OperatorCommand, typedAs } from './commands.ts'
+import { isUnrepaired } from './damage.ts'
 import { hasFailingJobs } from './events.ts'
 import { plansMarked, POLICY_PATH } from './plans.ts'
 import { minorNumber } from './versions.ts'
@@ -19,6 +20,8 @@ const ORIGIN = /(agent-\d+) ran (v1\.[\d.]+\+\w+)/g
 const ROLLOUT = /the rollout of (\S+) began/
 const WARNING = /restore|data/
 const RETRY_SECONDS = 180
+/** How long replacements may fail before they stop a rollout. */
+const FAILING_SECONDS = 360
 
 /** What a command that has not succeeded tells the operator to run. */
 export function recommendedBy({
@@ -76,14 +79,17 @@ export async function awaitProgress(
   command: FinishedCommand,
 ): Promise<boolean> {
   const { verb, code, reply, hasWritten, changesBefore } = command
-  if (verb === 'retry') return hasWritten && (await awaitAttempt(cluster))
+  if (verb === 'retry') return hasWritten && (await awaitAttempt(cluster, command))
   if (verb === 'abort' || verb === 'resume') return hasWritten
   if (code === 0 || reply.restore !== undefined) return true
   if (verb === 'rollback' && namesDifferentOrigins(cluster, command)) return true
   return cluster.ledger.changes.length > changesBefore || namesObstacle(cluster, command)
 }
 
-async function awaitAttempt(cluster: OperatedCluster): Promise<boolean> {
+async function awaitAttempt(
+  cluster: OperatedCluster,
+  { message }: FinishedCommand,
+): Promise<boolean> {
   const isStopped = plansMarked(cluster.sandbox, 'paused', 'abort').length > 0
   if (isStopped || cluster.machines().some(isMachineUnwell)) return true
   const cordons = (): number => cluster.nodes().filter(({ spec }) => spec.unschedulable).length
@@ -92,7 +98,17 @@ async function awaitAttempt(cluster: OperatedCluster): Promise<boolean> {
   const hasAttempt = (): boolean => cluster.ledger.busy.size > 0 || cordons() < before
   if (await cluster.wait(RETRY_SECONDS, hasAttempt)) return true
   cluster.note(`the Plans wait with ${holdsOf(cluster).join(', ')}`)
-  return wasFailing && waitsOnlyForHealth(holdsOf(cluster))
+  if (wasFailing) return waitsOnlyForHealth(holdsOf(cluster))
+  return message.includes('may have been restored') && awaitStopForApplications(cluster)
+}
+
+/** Accepting a restore does not accept applications that the release has really broken. */
+async function awaitStopForApplications(cluster: OperatedCluster): Promise<boolean> {
+  const areBroken = cluster.harms.damage.some(
+    (damage) => damage.kind === 'Applications' && isUnrepaired(damage),
+  )
+  const isStopped = (): boolean => holdsOf(cluster).includes('WorkloadsFailing')
+  return areBroken && cluster.wait(FAILING_SECONDS, isStopped)
 }
 
 const holdsOf = (cluster: OperatedCluster): string[] =>
