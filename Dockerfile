@@ -45,11 +45,11 @@ LABEL org.opencontainers.image.title="drover" \
 COPY --from=build /drover/package.json /drover/LICENSE /drover/
 COPY --from=build /drover/dist /drover/dist
 COPY bin/drover /usr/local/bin/drover
-# Saves memory: one malloc arena here, and by the flags below a small young generation and less
-# inlining. Node's defaults use more memory for speed that a controller does not need. One
-# thread collects so small a generation with less CPU time than several.
+# Saves memory: one malloc arena here, and by the flags below a small heap and no optimizing
+# compilers. The controller has few hot functions, so those compilers save it little time. One thread
+# collects so small a young generation with less CPU time than several.
 ENV NODE_ENV=production MALLOC_ARENA_MAX=1
 USER 65534:65534
 EXPOSE 8080
 # Runs the controller when no arguments are given.
-ENTRYPOINT ["/nodejs/bin/node", "--max-semi-space-size=2", "--no-parallel-scavenge", "--max-old-space-size=256", "--max-inlined-bytecode-size-cumulative=150", "/drover/dist/main.js"]
+ENTRYPOINT ["/nodejs/bin/node", "--no-parallel-scavenge", "--max-old-space-size=256", "--optimize-for-size", "--no-opt", "--no-maglev", "/drover/dist/main.js"]

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { dirname, join } from 'node:path'
-import { startChannel } from '../test/support/fleet/channel-process.ts'
+import { channelNodeFlags, startChannel } from '../test/support/fleet/channel-process.ts'
 import { planWith, type Served, v } from '../test/support/fleet/kit.ts'
 import { serveClusters } from '../test/support/fleet/many-clusters.ts'
 import { measureCommand } from './command.ts'
@@ -52,7 +52,7 @@ export async function* measureFleet(shipped: Shipped): AsyncGenerator<Figure> {
     yield { name: `${name}, memory`, measured: peakMB, unit: ' MB', limit: 300 }
 
     const args = [...all, '--tolerate', String(SILENT)]
-    const channel = await startChannel(args, [...shipped.flags, shipped.bundle])
+    const channel = await startChannel(args, [...channelNodeFlags(), shipped.bundle])
     try {
       const before = server.requests()
       const count = await load(`${channel.url}/v1-release/channels/stable`)

@@ -135,6 +135,7 @@ export async function build({ entry, name = 'main', outdir, sources }, { force =
     // A package that ships loads supports-color if it is there, and it is, because test tools need
     // it. It must not ship too.
     ...(product ? { external: ['supports-color'] } : { packages: 'external' }),
+    alias: { 'node:http': './tools/node-http.cts' },
     // Packages in CommonJS format call require() for Node's own modules.
     banner: {
       js: "import { createRequire as __createRequire } from 'node:module';const require = __createRequire(import.meta.url);",

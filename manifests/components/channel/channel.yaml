@@ -102,6 +102,13 @@ spec:
         - name: channel
           image: drover:0.1.0
           imagePullPolicy: IfNotPresent
+          # The image's flags suit the controller. With them, a request takes three times as long.
+          command:
+            - /nodejs/bin/node
+            - --max-semi-space-size=2
+            - --no-parallel-scavenge
+            - --max-old-space-size=256
+            - /drover/dist/main.js
           args:
             - channel
             - --listen=:8080

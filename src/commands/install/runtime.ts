@@ -26,10 +26,11 @@ const ANNOTATION_BASE_IMAGE = 'drover.io/base-image'
 /** As in the Dockerfile. */
 export const CONTROLLER_COMMAND = [
   'node',
-  '--max-semi-space-size=2',
   '--no-parallel-scavenge',
   '--max-old-space-size=256',
-  '--max-inlined-bytecode-size-cumulative=150',
+  '--optimize-for-size',
+  '--no-opt',
+  '--no-maglev',
   '/drover/dist/main.js',
 ] as const
 export const CONTROLLER_ENV = [

@@ -1,14 +1,11 @@
-/** The built channel, with the heap of its image, while one member sends more than it should. */
+/** The built channel, with the heap of its pod, while one member sends more than it should. */
 import type { ServerResponse } from 'node:http'
 import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
-import { CONTROLLER_COMMAND } from '../../../src/commands/install/runtime.ts'
 import { folderWith } from '../../support/cli/folder.ts'
 import { serve } from '../../support/kube/servers.ts'
-import { startChannel } from '../../support/fleet/channel-process.ts'
+import { channelNodeFlags, startChannel } from '../../support/fleet/channel-process.ts'
 import { inCluster, planWith, v } from '../../support/fleet/kit.ts'
-
-const NODE_FLAGS = CONTROLLER_COMMAND.filter((word) => word.startsWith('--'))
 
 const page = (items: readonly object[], metadata = {}) => {
   const text = JSON.stringify({ metadata, items })
@@ -46,7 +43,7 @@ test.each([
   // With this timeout, only the limits can end the read.
   const channel = await startChannel(
     [...flags, '-n', 'system-upgrade', '--timeout', '1h'],
-    [...NODE_FLAGS, 'dist/main.js'],
+    [...channelNodeFlags(), 'dist/main.js'],
   )
   try {
     const response = await fetch(`${channel.url}/v1-release/channels/stable`)

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { expect, test } from '@jest/globals'
 import { CONTROLLER_COMMAND } from '../../../src/commands/install/runtime.ts'
+import { channelCommand } from '../../support/fleet/channel-process.ts'
 import { SETTINGS } from '../../../src/controller/setup/settings-table.ts'
 import type { Deployment } from '../../../src/kube/objects/types.ts'
 import { expectGeneratedText } from '../../support/docs/generated.ts'
@@ -134,6 +135,14 @@ test('what runs is what package.json calls drover, copied with the package.json 
 test('`drover install` gives Node.js the same arguments as the image does', () => {
   const [entry = []] = named(LAST, 'ENTRYPOINT').map((rest) => JSON.parse(rest) as string[])
   expect(CONTROLLER_COMMAND.slice(1)).toEqual(entry.slice(1))
+})
+
+test("the channel's pod runs the same program with the same Node.js", () => {
+  const [entry = []] = named(LAST, 'ENTRYPOINT').map((rest) => JSON.parse(rest) as string[])
+  expect(channelCommand().filter((word) => !word.startsWith('--'))).toEqual([
+    entry[0],
+    entry.at(-1),
+  ])
 })
 
 test('the command for people is on the PATH, runs the same program with the same Node.js, and never a second controller', () => {

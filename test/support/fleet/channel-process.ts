@@ -1,6 +1,18 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
+import { parseAllDocuments } from 'yaml'
+import { root } from '../root.ts'
+
+/** The command of the channel's pod: Node.js, its flags, and the bundle. */
+export function channelCommand(): readonly string[] {
+  const text = readFileSync(`${root}manifests/components/channel/channel.yaml`, 'utf8')
+  const deployment = parseAllDocuments(text).find((object) => object.get('kind') === 'Deployment')
+  return deployment?.toJS().spec.template.spec.containers[0].command
+}
+
+export const channelNodeFlags = (): readonly string[] => channelCommand().slice(1, -1)
 
 /** Runs `drover channel` on free ports, and resolves when it has read the ring once. */
 export async function startChannel(args: readonly string[], command = ['dist/main.js']) {
