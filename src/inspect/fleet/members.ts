@@ -22,8 +22,8 @@ import { limitedClient } from './limited-client.ts'
 /** Polling costs less than a watch that is renewed every 15 seconds, and needs only `list`. */
 export const MEMBER_POLL_MS = 10_000
 
-/** How many clusters are read at once. With more, TLS handshakes would use up their timeouts. */
-const CONCURRENCY = 300
+/** How many clusters are read at once. More need more memory, and slow down each TLS handshake. */
+const CONCURRENCY = 200
 
 export interface Member {
   readonly name: string
