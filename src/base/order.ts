@@ -22,7 +22,7 @@ export const lastIf =
   (a, b) =>
     Number(holds(a)) - Number(holds(b))
 
-/** Texts are compared by their code units, whatever the locale. */
+/** Texts are compared by their code units. `localeCompare` would load megabytes of locale data. */
 export const ascending =
   <T>(keyOf: (item: T) => number | string): Comparator<T> =>
   (a, b) => {

@@ -1,5 +1,6 @@
 /** Reads the add-ons of a cluster: its workloads, and the bundled charts. */
 import { CommandError } from '../../base/errors.ts'
+import { ascending } from '../../base/order.ts'
 import type { Client, ListOptions, Page } from '../../kube/client/client.ts'
 import { isInScope } from '../../rollout/health/add-on-faults.ts'
 import { MAX_LISTED } from '../../rollout/health/record.ts'
@@ -156,7 +157,7 @@ async function reportAddOns(
     areChartsKept:
       appliedSince === undefined ? undefined : await areChartsKept(client, jobs, appliedSince),
     // In a fixed order, so that the same refusal is reported each time.
-    unread: unread.toSorted((a, b) => a.kind.localeCompare(b.kind, 'en')),
+    unread: unread.toSorted(ascending(({ kind }) => kind)),
   }
 }
 

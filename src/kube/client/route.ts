@@ -1,11 +1,8 @@
 /** Routes requests to a server, directly or through an HTTP or SOCKS proxy. */
-import { once } from 'node:events'
 import http from 'node:http'
 import https from 'node:https'
 import net from 'node:net'
 import tls from 'node:tls'
-import { SocksClient } from 'socks'
-import { messageOf } from '../../base/errors.ts'
 import type { Exchange } from './http-exchange.ts'
 import { bareHostname, basicAuthorization, isSocks, portOfURL } from './proxy.ts'
 
@@ -55,6 +52,8 @@ async function connectThrough(
   url: URL,
   options: https.AgentOptions,
 ): Promise<net.Socket> {
+  // Loaded before the socket exists, so that none of its events is missed.
+  const socks = isSocks(proxy) ? await import('./socks.ts') : undefined
   const address = { host: bareHostname(proxy.hostname), port: portOfURL(proxy) }
   const socket =
     proxy.protocol === 'https:'
@@ -64,7 +63,9 @@ async function connectThrough(
   const giveUp = (): void => void socket.destroy(new Error(`proxy ${proxy.host} did not respond`))
   socket.setTimeout(CONNECT_TIMEOUT_MS, giveUp)
   try {
-    await (isSocks(proxy) ? socksConnect(socket, proxy, url) : httpConnect(socket, proxy, url))
+    await (socks
+      ? socks.socksConnect(socket, proxy, url, CONNECT_TIMEOUT_MS)
+      : httpConnect(socket, proxy, url))
     // From here on the deadline of the request applies.
     socket.setTimeout(0, giveUp)
     return url.protocol === 'https:' ? tls.connect({ ...tlsOptions(url, options), socket }) : socket
@@ -86,27 +87,6 @@ function tlsOptions(
     host,
     servername: servername ?? (net.isIP(host) === 0 ? host : ''),
   }
-}
-
-/** The proxy resolves names, as it does for Go. */
-async function socksConnect(socket: net.Socket, proxy: URL, url: URL): Promise<void> {
-  await once(socket, 'connect')
-  const login = {
-    userId: decodeURIComponent(proxy.username),
-    password: decodeURIComponent(proxy.password),
-  }
-  await SocksClient.createConnection({
-    command: 'connect',
-    existing_socket: socket,
-    proxy: { type: 5, host: bareHostname(proxy.hostname), port: portOfURL(proxy), ...login },
-    destination: { host: bareHostname(url.hostname), port: portOfURL(url) },
-    timeout: CONNECT_TIMEOUT_MS,
-  }).catch((error: unknown) => {
-    // The library's error is not kept as the cause, because it carries the password.
-    throw new Error(
-      `proxy ${proxy.host} cannot connect to ${url.hostname}:${portOfURL(url)}: ${messageOf(error)}`,
-    )
-  })
 }
 
 function httpConnect(socket: net.Socket, proxy: URL, url: URL): Promise<void> {

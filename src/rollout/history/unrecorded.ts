@@ -14,6 +14,7 @@ import {
 } from '../../api/state/history.ts'
 import { machineStateOf } from '../../api/state/record.ts'
 import { parseRelease } from '../../api/state/rollback-request.ts'
+import { ascending } from '../../base/order.ts'
 import { selectNodes } from '../plans/node-selector.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { recordOf, workOn } from '../reconcile/node.ts'
@@ -91,7 +92,7 @@ function startedUpgrades(
     .filter(
       ({ version, from }) => parseRelease(version) !== undefined && from !== toReleaseForm(version),
     )
-    .toSorted((a, b) => a.claimedAt.localeCompare(b.claimedAt))
+    .toSorted(ascending(({ claimedAt }) => claimedAt))
 }
 
 const upgradeIn = (run: Run, { name }: NodeView): NodeUpgrade | undefined =>

@@ -4,6 +4,7 @@ import type { PlanCondition } from '../../api/plan/status.ts'
 import { knownProbeChecks, NETWORK_CHECKED, type PlanProbe } from '../../api/pods/probe.ts'
 import { asStored } from '../../api/state/plan-state.ts'
 import { groupedBy } from '../../base/cached.ts'
+import { ascending } from '../../base/order.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isLabeledServer, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -36,8 +37,8 @@ function withNode(before: PlanProbe, node: NodeView, { key, hash }: Rollout): Pl
   const { unchecked: message } = work.probe
   const others = (before.unchecked ?? []).filter((entry) => entry.node !== node.name)
   if (message !== undefined && others.length <= MAX_NAMES)
-    next.unchecked = [...others, { node: node.name, message }].toSorted((a, b) =>
-      a.node.localeCompare(b.node, 'en'),
+    next.unchecked = [...others, { node: node.name, message }].toSorted(
+      ascending((entry) => entry.node),
     )
   return next
 }

@@ -2,6 +2,7 @@
 import type { ClusterHealth, ComponentHealth, PlanStatus } from '../../api/plan/status.ts'
 import type { HealthState, PlanState } from '../../api/state/plan-state.ts'
 import { formatTime } from '../../base/clock.ts'
+import { ascending } from '../../base/order.ts'
 import { clusterHealth, healthFor } from '../guards/health.ts'
 import { beginWatch, readAddOnsToBegin } from '../health/begin-watch.ts'
 import { componentsSummary } from '../health/cluster-health.ts'
@@ -189,7 +190,7 @@ function shownComponents(rollout: Rollout, reconcile: Reconcile): readonly Compo
     ...components
       .filter((component) => !isKept(component.id) && !isRoutine(component))
       .map(statusOf),
-  ].toSorted((a, b) => a.name.localeCompare(b.name, 'en'))
+  ].toSorted(ascending(({ name }) => name.toLowerCase()))
   return ['Down', 'Settling', 'AlreadyDown'].flatMap((wanted) =>
     all.filter(({ state }) => state === wanted),
   )

@@ -4,6 +4,7 @@
  */
 import type { NodeUpgrade } from '../../api/plan/status.ts'
 import { formatTime } from '../../base/clock.ts'
+import { ascending } from '../../base/order.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { recordOf, slotName, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -36,7 +37,7 @@ export function historyOf(
     return endedEntry(rollout, entry, now) ?? []
   })
   return [...ended, ...inFlight]
-    .toSorted((a, b) => a.claimedAt.localeCompare(b.claimedAt))
+    .toSorted(ascending(({ claimedAt }) => claimedAt))
     .slice(-MAX_UPGRADES)
 }
 

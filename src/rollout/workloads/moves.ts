@@ -44,7 +44,7 @@ function movesOff(node: NodeView, reconcile: Reconcile): Move[] {
 /** Drains take turns in this order, which is the same for all workloads, so no two wait for each other. */
 const inTurn = inOrder<Move>(
   ascending(({ at }) => at),
-  (a, b) => a.node.name.localeCompare(b.node.name, 'en'),
+  ascending(({ node }) => node.name),
 )
 
 export const allMoves = (reconcile: Reconcile): ReadonlyMap<WorkloadID, readonly Move[]> =>

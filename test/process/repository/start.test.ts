@@ -1,10 +1,11 @@
 /** Limits what the controller loads at its start, because each package costs time and memory. */
 import { expect, test } from '@jest/globals'
 import { build } from 'esbuild'
+import { bundle } from '../../support/bundle.ts'
 
 const ENTRIES = ['src/main.ts', 'src/commands/controller/run.ts']
 
-test('a controller in a pod loads neither a YAML parser nor the official client', async () => {
+test('a controller in a pod loads no YAML parser, SOCKS client or official client', async () => {
   const { metafile } = await build({
     entryPoints: ENTRIES,
     outdir: 'dist',
@@ -33,6 +34,7 @@ test('a controller in a pod loads neither a YAML parser nor the official client'
   )
   expect(packages).toContain('zod')
   expect(packages).not.toContain('yaml')
+  expect(packages).not.toContain('socks')
   expect(packages).not.toContain('@kubernetes/client-node')
 })
 
@@ -46,6 +48,11 @@ test("the controller's own code is ASCII, because V8 would store all of it in tw
   })
   const lines = outputFiles.flatMap(({ text }) => text.split('\n'))
   expect(lines.filter((line) => /\P{ASCII}/u.test(line))).toEqual([])
+})
+
+test('the bundle does not import node:http, which would load undici', () => {
+  const imports = [...bundle().values()].flatMap((text) => text.match(/from "node:https?"/g) ?? [])
+  expect(new Set(imports)).toEqual(new Set(['from "node:https"']))
 })
 
 test('the list of commands loads only their definitions', async () => {
