@@ -56,7 +56,7 @@ function bench(needed: readonly RealRelease[], measure: () => Promise<number>): 
 }
 
 function run(releases: RealReleases, args: readonly string[]): Promise<number> {
-  const { k3s, rke2 } = releases
+  const { rke2 } = releases
   if (args[0] === '--bench')
     return bench([rke2.previousMinor, rke2.newest], () =>
       compareModes(rke2.previousMinor, rke2.newest),
@@ -66,7 +66,7 @@ function run(releases: RealReleases, args: readonly string[]): Promise<number> {
     return bench([rke2.previousPatch, rke2.newest], () => compareSpeed(rke2, controllers))
   }
   if (args[0] === '--bench-install')
-    return bench([k3s.newest], () => measureInstallation(k3s.newest))
+    return bench([rke2.newest], () => measureInstallation(rke2.newest))
   if (args[0] === '--bench-applications') {
     const runs = parseTrafficRuns(args.slice(1))
     const patches = patchStepOf(releases[runs.distribution], runs.minor)
