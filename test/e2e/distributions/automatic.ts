@@ -23,11 +23,16 @@ export interface Progress {
 
 type Wait = (what: string, holds: (progress: Progress) => boolean) => Promise<Progress>
 
-/** `wait` waits for the rollout, and logs its course meanwhile. */
+export interface FollowedChannel {
+  /** Waits for the rollout, and logs its course meanwhile. */
+  readonly wait: Wait
+  readonly offer: Offer
+}
+
 export async function followChannel(
   cluster: RealCluster,
   release: RealRelease,
-): Promise<{ readonly wait: Wait; readonly offer: Offer }> {
+): Promise<FollowedChannel> {
   const offer = await serveChannel(cluster, release)
   await cluster.apply({
     apiVersion: 'v1',

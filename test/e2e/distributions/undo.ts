@@ -1,21 +1,19 @@
-/** The scenario of a patch release that starts, but has a broken chart. */
+/** The parts of a scenario with a patch release that starts, but has a broken chart. */
 import { expect } from '@jest/globals'
 import { shortVersion } from '../../../src/api/releases/short-version.ts'
 import { toTagForm } from '../../../src/api/releases/version.ts'
-import { followChannel } from './automatic.ts'
+import { followChannel, type FollowedChannel } from './automatic.ts'
 import { bundleCharts, CHART_JOB, installedChart } from './charts.ts'
 import type { RealCluster } from './cluster.ts'
 import { expectUpgraded, journalOf } from './expectations.ts'
-import { startObserver } from './observer.ts'
 import type { PatchReleases } from './releases.ts'
 import { until } from './until.ts'
 
-/** The cluster runs `oldestPatch`. The only command that changes anything is `drover rollback`. */
-export async function undoBrokenChart(
+/** The cluster runs `oldestPatch`. Returns when the servers are upgraded. */
+export async function offerBrokenChart(
   cluster: RealCluster,
   { oldestPatch: good, previousPatch: bad, newest: fixed }: PatchReleases,
-): Promise<void> {
-  const { servers, machines } = cluster
+): Promise<FollowedChannel> {
   await cluster.kubectl(
     'set',
     'env',
@@ -26,13 +24,22 @@ export async function undoBrokenChart(
   )
   await bundleCharts(cluster, [good, bad, fixed], bad)
   await until('the chart is installed', () => installedChart(cluster), 120)
-  const observer = startObserver(cluster)
-  const { wait, offer } = await followChannel(cluster, bad)
+  const channel = await followChannel(cluster, bad)
+  await channel.wait(
+    'the servers are upgraded',
+    ({ servers }) => servers?.nodeCounts?.done === cluster.servers.length,
+  )
+  return channel
+}
+
+export async function undoBrokenChart(
+  cluster: RealCluster,
+  { wait }: FollowedChannel,
+  { oldestPatch: good, previousPatch: bad }: PatchReleases,
+): Promise<void> {
   await wait(
-    'the servers are upgraded, and the chart fails',
-    (progress) =>
-      progress.servers?.nodeCounts?.done === servers.length &&
-      progress.servers.health?.message?.includes(CHART_JOB) === true,
+    'the chart fails',
+    ({ servers }) => servers?.health?.message?.includes(CHART_JOB) === true,
   )
 
   const output = await cluster.drover('rollback', '--yes').exitsWith(0)
@@ -48,13 +55,19 @@ export async function undoBrokenChart(
   ]
   expect(await cluster.kubectl('get', ...job)).toBe('1')
   await cluster.drover('status', '--exit-code').exitsWith(0)
-  for (const server of servers)
+  for (const server of cluster.servers)
     expect(journalOf(server)).toMatchObject({
       from: { version: bad.version },
       to: { version: good.version },
     })
+}
 
-  offer(fixed)
+export async function untilFixIsInstalled(
+  cluster: RealCluster,
+  { wait }: FollowedChannel,
+  { oldestPatch: good, newest: fixed }: PatchReleases,
+): Promise<void> {
+  const { machines } = cluster
   await wait(
     'the next release is installed',
     (progress) =>
@@ -71,5 +84,4 @@ export async function undoBrokenChart(
   )
   // The bad release was not installed in between.
   for (const machine of machines) expect(journalOf(machine).from.version).toBe(good.version)
-  await observer.expectNoHarm()
 }
