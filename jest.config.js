@@ -28,14 +28,14 @@ const shared = {
 }
 
 /** These have hundreds of files, which run Drover inside the worker's process. */
-const OUTSIDE_SANDBOX = new Set(['unit', 'compatibility', 'promises'])
-const outsideSandbox = { testRunner: '<rootDir>/test/support/jest/runner.js' }
+const SHARING_MODULES = new Set(['unit', 'compatibility', 'promises'])
+const sharingRunner = { testRunner: '<rootDir>/test/support/jest/runner.js' }
 
 export default {
   projects: PROJECTS.map((project) => ({
     ...shared,
     ...project,
-    ...(OUTSIDE_SANDBOX.has(project.displayName) ? outsideSandbox : {}),
+    ...(SHARING_MODULES.has(project.displayName) ? sharingRunner : {}),
   })),
   // By default Jest leaves one core idle, which is half of the capacity when there are two.
   maxWorkers: '100%',

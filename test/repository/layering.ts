@@ -229,7 +229,7 @@ function inspect(module: Node): Found {
 
 const isNode = (value: unknown): value is Node => typeof value === 'object' && value !== null
 
-/** This runs millions of times, and `flat` would take most of the test's time. */
+/** A plain loop, because this runs for every syntax node of `src/`. */
 function children(node: Node): readonly Node[] {
   const found: Node[] = []
   for (const key in node) {

@@ -13,6 +13,7 @@ const ONE_OF_TWO = `${IMPORTS}
   import { hooks } from './helper.ts'
   test('user ' + users.push('me'), async () => {
     expect(hooks).toEqual(['beforeEach'])
+    expect(import.meta.dirname).toBe(process.cwd() + '/test')
     expect(Math.abs(-1)).toBe(1)
     jest.spyOn(Math, 'abs').mockReturnValue(7)
     const [first, second] = await Promise.all([import('../src/a.ts'), import('../src/b.ts')])

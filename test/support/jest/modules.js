@@ -1,7 +1,7 @@
 /**
- * Loads the TypeScript modules of a test file into the worker's own context. Packages and `src/`
- * are loaded once for each worker. All other modules are new for each test file, so that files
- * share no fixtures or hooks.
+ * Loads the TypeScript modules of a test file into the worker's own context. Packages, JavaScript
+ * files and `src/` are loaded once for each worker. All other modules are new for each test file, so
+ * that files share no fixtures or hooks.
  */
 import { dirname, join, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
@@ -60,6 +60,8 @@ function compile(path) {
 
 function initializeImportMeta(meta, { identifier }) {
   meta.url = pathToFileURL(identifier).href
+  meta.filename = identifier
+  meta.dirname = dirname(identifier)
 }
 
 async function importModuleDynamically(specifier, importer) {

@@ -5,6 +5,7 @@
  * In return, a test must restore any global that it changes without `jest.spyOn`, and cannot mock
  * modules or timers.
  */
+import asyncHooks from 'node:async_hooks'
 import { createRequire } from 'node:module'
 import { ModuleMocker } from 'jest-mock'
 import { importTestFile } from './modules.js'
@@ -29,7 +30,7 @@ export default function runFile(globalConfig, config, sandbox, sandboxRuntime, .
   const globals = { jest }
   const sourceMaps = sandboxRuntime.getSourceMaps()
   const runtime = {
-    requireInternalModule: requireAgain,
+    requireInternalModule: loadCircus,
     requireModule: require,
     setGlobalsForRuntime: (ofCircus) => Object.assign(globals, ofCircus),
     unstable_shouldLoadAsEsm: () => true,
@@ -46,7 +47,27 @@ export default function runFile(globalConfig, config, sandbox, sandboxRuntime, .
   })
 }
 
-function requireAgain(path) {
+/**
+ * jest-circus tracks which test each promise belongs to, which is slow before Node.js 24. With this
+ * storage, an uncaught error fails the whole file, and concurrent tests cannot use snapshots.
+ */
+class EmptyStorage {
+  run(_store, callback) {
+    return callback()
+  }
+
+  getStore() {
+    return undefined
+  }
+}
+
+function loadCircus(path) {
+  const original = Object.getOwnPropertyDescriptor(asyncHooks, 'AsyncLocalStorage')
   delete require.cache[path]
-  return require(path)
+  Object.defineProperty(asyncHooks, 'AsyncLocalStorage', { value: EmptyStorage })
+  try {
+    return require(path)
+  } finally {
+    Object.defineProperty(asyncHooks, 'AsyncLocalStorage', original)
+  }
 }
