@@ -1,5 +1,6 @@
 /** The verdict behind a view, and what it means for exit codes. See docs/reference/cli.md. */
 import type { Plan } from '../../api/plan/plan.ts'
+import { groupedBy } from '../../base/cached.ts'
 import {
   type VerdictCause,
   keyOfPlan,
@@ -26,11 +27,15 @@ export function observedVerdict(
   reconcile: Reconcile,
   rows: readonly NodeRow[] = [],
 ): Verdict {
+  const skippedRows = groupedBy(
+    rows.filter((row) => row.skipped === true),
+    (row) => row.plan,
+  )
   const causesOf = (plan: Plan): VerdictCause[] => {
     const stops = stopsOf(reconcile.rollouts.get(keyOfPlan(plan)), reconcile)
-    const skipped = rows
-      .filter((row) => row.skipped === true && row.plan === plan.metadata.name)
-      .map(({ reason = '', message, endedBy }) => ({ reason, message, endedBy }))
+    const skipped = (skippedRows.get(plan.metadata.name) ?? []).map(
+      ({ reason = '', message, endedBy }) => ({ reason, message, endedBy }),
+    )
     const reported = reportedCauses(plan).filter((cause) => !stops.hasEnded(cause))
     return [...reported, ...stops.current, ...skipped]
   }
