@@ -144,24 +144,25 @@ test.each([
 })
 
 describe('real distributions', () => {
-  function helpWith(release: string) {
+  function runWith(release: string, argument: string) {
     const releases = join(folder, '.cache/my releases')
     mkdirSync(join(releases, release), { recursive: true })
     const env = { ...process.env, DROVER_TEST_RELEASES: releases }
-    return spawnSync('bash', ['.ci/full', '--help'], { encoding: 'utf8', env })
+    return spawnSync('bash', ['.ci/full', argument], { encoding: 'utf8', env })
   }
 
   test.each([
     ['v1.34.5+rke2r1', / rke2-undo .*install-bench/, /k3s-|applications-bench/],
     ['v1.34.5+k3s1', / k3s-undo .*applications-bench/, /rke2-|install-bench/],
   ])('a folder with %s adds only the steps that it can serve', (release, present, absent) => {
-    const { stdout } = helpWith(release)
+    const { stdout } = runWith(release, '--help')
     expect(stdout).toMatch(present)
     expect(stdout).not.toMatch(absent)
   })
 
   test('a folder without releases is refused', () => {
     const stderr = expect.stringContaining('has no release of RKE2 or K3s')
-    expect(helpWith('suc')).toMatchObject({ status: 2, stderr })
+    expect(runWith('suc', '--help').status).toBe(0)
+    expect(runWith('suc', 'rke2-undo')).toMatchObject({ status: 2, stderr })
   })
 })
