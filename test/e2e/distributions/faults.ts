@@ -1,4 +1,5 @@
 /** Faults that need no special build of a release. */
+import { existsSync } from 'node:fs'
 import { stringify } from 'yaml'
 import type { RealMachine } from './machine.ts'
 import type { RealRelease } from './releases.ts'
@@ -101,11 +102,18 @@ export async function runAtStart(
     `  ${cause}`,
     'fi',
   ]
+  await prepareForFaults(machine)
   machine.write(SCRIPT, script.join('\n'))
+  return () => machine.write(SCRIPT, clear)
+}
+
+/** Call this before the first start if Drover must not report the unit as changed. */
+export async function prepareForFaults(machine: RealMachine): Promise<void> {
+  if (existsSync(machine.path(SCRIPT))) return
+  machine.write(SCRIPT, '')
   machine.write(
     `/etc/systemd/system/${machine.unit}.service.d/fault.conf`,
     `[Service]\nExecStartPre=/bin/sh ${SCRIPT}\n`,
   )
   await machine.on('systemctl', 'daemon-reload')
-  return () => machine.write(SCRIPT, clear)
 }

@@ -8,7 +8,7 @@
  */
 import { test } from '@jest/globals'
 import { SCENARIO_MS, withCluster } from './cluster.ts'
-import { REJECTED_FLAG, rejectFlagIn } from './faults.ts'
+import { prepareForFaults, REJECTED_FLAG, rejectFlagIn } from './faults.ts'
 import { refuseMistakes } from './mistakes.ts'
 import type { WritePlans } from './plans.ts'
 import { findReleases } from './releases.ts'
@@ -27,7 +27,12 @@ test(
   "the Plans of RKE2's docs stop at mistakes, roll a broken release back, and install a good one",
   () =>
     withCluster(
-      { release: previousPatch, parts: ['founder', 'agent'], supervise: 'Auto' },
+      {
+        release: previousPatch,
+        parts: ['founder', 'agent'],
+        supervise: 'Auto',
+        beforeStart: prepareForFaults,
+      },
       (cluster) =>
         rollBackThenUpgrade(cluster, {
           from: previousPatch,
