@@ -14,6 +14,7 @@ import { expectRunning } from './expectations.ts'
 import { startObserver } from './observer.ts'
 import { findReleases } from './releases.ts'
 import { offerBrokenChart, undoBrokenChart, untilFixIsInstalled } from './undo.ts'
+import { until } from './until.ts'
 
 const { oldestPatch, previousPatch, newest } = findReleases().rke2
 const patches = { oldestPatch, previousPatch, newest }
@@ -21,6 +22,8 @@ const patches = { oldestPatch, previousPatch, newest }
 const LIMIT_MS = 45 * 60_000
 /** Twice the wait for the charts' Jobs to appear, and three times the soak. */
 const HELD_MS = 90_000
+/** After HELD_MS. The screen treats a chart's first two minutes as routine. */
+const NAMED_SECONDS = 90
 
 async function expectAgentHeld(cluster: RealCluster, { wait }: FollowedChannel): Promise<void> {
   const end = performance.now() + HELD_MS
@@ -32,7 +35,11 @@ async function expectAgentHeld(cluster: RealCluster, { wait }: FollowedChannel):
   expect(servers?.qualified).toBeUndefined()
   expect(await cluster.kubectl('get', 'node/agent-4', '--output=yaml')).not.toContain('drover.io/')
   await expectRunning(cluster, cluster.machine('agent-4'), oldestPatch)
-  expect(await cluster.drover('status').finalOutput()).toContain(CHART_JOB)
+  await until(
+    'the screen names the chart',
+    async () => (await cluster.drover('status').finalOutput()).includes(CHART_JOB),
+    NAMED_SECONDS,
+  )
 }
 
 async function qualifyFix(cluster: RealCluster, channel: FollowedChannel): Promise<void> {
