@@ -1,15 +1,13 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
-import { parseAllDocuments } from 'yaml'
-import { root } from '../root.ts'
+import type { Deployment } from '../../../src/kube/objects/types.ts'
+import { manifestsOf, only } from '../manifests/objects.ts'
 
 /** The command of the channel's pod: Node.js, its flags, and the bundle. */
 export function channelCommand(): readonly string[] {
-  const text = readFileSync(`${root}manifests/components/channel/channel.yaml`, 'utf8')
-  const deployment = parseAllDocuments(text).find((object) => object.get('kind') === 'Deployment')
-  return deployment?.toJS().spec.template.spec.containers[0].command
+  const { spec } = only<Deployment>(manifestsOf('manifests/components/channel'), 'Deployment')
+  return spec?.template.spec?.containers[0]?.command ?? []
 }
 
 export const channelNodeFlags = (): readonly string[] => channelCommand().slice(1, -1)
