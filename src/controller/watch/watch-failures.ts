@@ -2,12 +2,13 @@
  * Tracks failed watches. Their events are missing from the caches, so for a while the controller
  * skips reconciles or claims no nodes.
  */
+import { getOrSet } from '../../base/cached.ts'
 import type { Clock } from '../../base/clock.ts'
 import { messageOf, TransportError } from '../../base/errors.ts'
-import { isForbidden, isNotFound } from '../../kube/client/api-error.ts'
+import { type ApiError, isForbidden, isNotFound } from '../../kube/client/api-error.ts'
 import type { ReadRefusal } from '../../rollout/reconcile/cluster-state.ts'
 
-/** A starting API server denies all requests until it has loaded its RBAC roles. */
+/** A watch that has never been accepted is reported when it has been denied for this long. */
 const REFUSED_MS = 5_000
 
 /**
@@ -74,6 +75,9 @@ interface Interruption {
 export function createWatchFailures(clock: Clock): WatchFailures {
   const refusals = new Map<string, { readonly since: number; readonly message: string }>()
   const interruptions = new Map<string, Interruption>()
+  const everAccepted = new Set<string>()
+  /** When the first of the latest denials in a row came. */
+  const deniedSince = new Map<string, number>()
   /**
    * The API server responds to an interrupted watch again. The other watches may still be waiting
    * for their next attempt, so they count as broken only if that fails too.
@@ -84,35 +88,46 @@ export function createWatchFailures(clock: Clock): WatchFailures {
       if (interruption.code !== NO_ANSWER && clock.mono() - interruption.since < UNREACHABLE_MS)
         interruptions.set(name, { ...interruption, broken: false })
   }
+  function interrupt(resource: string, error: unknown, failingSince: number): void {
+    // Only Plans that name a Secret need it, and they read it separately.
+    if (resource === 'secrets') return
+    interruptions.set(resource, {
+      since: interruptions.get(resource)?.since ?? failingSince,
+      message: messageOf(error),
+      code: error instanceof TransportError ? error.code : undefined,
+      broken: clock.mono() - failingSince >= BROKEN_MS,
+      until: Number.POSITIVE_INFINITY,
+    })
+  }
+  function denied(resource: string, error: ApiError): boolean {
+    const now = clock.mono()
+    const since = refusals.get(resource)?.since ?? getOrSet(deniedSince, resource, () => now)
+    responded(resource)
+    // A starting API server denies all requests until it has loaded its RBAC roles.
+    if (everAccepted.has(resource) && now - since < BROKEN_MS) {
+      interrupt(resource, error, since)
+      return false
+    }
+    // Upgrades in progress continue, but no further node is claimed.
+    interruptions.delete(resource)
+    refusals.set(resource, { since, message: error.message })
+    return true
+  }
   return {
     failed(resource, error) {
-      // Both are definite responses, so the watch no longer counts as interrupted.
-      if (isForbidden(error) || isNotFound(error)) {
+      if (isForbidden(error)) return denied(resource, error)
+      deniedSince.delete(resource)
+      if (isNotFound(error)) {
         responded(resource)
         interruptions.delete(resource)
+      } else {
+        interrupt(resource, error, interruptions.get(resource)?.since ?? clock.mono())
       }
-      // Upgrades in progress continue, but no further node is claimed.
-      if (isForbidden(error)) {
-        refusals.set(resource, {
-          since: refusals.get(resource)?.since ?? clock.mono(),
-          message: error.message,
-        })
-        return true
-      }
-      // Only Plans that name a Secret need it, and they read it separately.
-      if (isNotFound(error) || resource === 'secrets') return false
-      const since = interruptions.get(resource)?.since ?? clock.mono()
-      const code = error instanceof TransportError ? error.code : undefined
-      interruptions.set(resource, {
-        since,
-        message: messageOf(error),
-        code,
-        broken: clock.mono() - since >= BROKEN_MS,
-        until: Number.POSITIVE_INFINITY,
-      })
       return false
     },
     accepted(resource) {
+      everAccepted.add(resource)
+      deniedSince.delete(resource)
       responded(resource)
       const interruption = interruptions.get(resource)
       if (interruption !== undefined)

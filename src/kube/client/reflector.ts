@@ -107,6 +107,8 @@ export async function runReflector<T>(options: ReflectorOptions<T>): Promise<voi
   const { clock, random } = process
   const counters = options.counters ?? reflectorCounters()
   const backoff = createBackoff({ baseMs: BACKOFF_BASE_MS, maxMs: BACKOFF_MAX_MS, random })
+  // An outage must not lengthen the wait after the first errors of a starting API server.
+  const reconnects = createBackoff({ baseMs: BACKOFF_BASE_MS, maxMs: UNREACHABLE_MAX_MS, random })
   const position: Position = {
     version: undefined,
     accepted: undefined,
@@ -160,13 +162,16 @@ export async function runReflector<T>(options: ReflectorOptions<T>): Promise<voi
       }
     }
     const healthy = wasHealthy()
-    if (healthy) backoff.reset()
+    if (healthy) {
+      backoff.reset()
+      reconnects.reset()
+    }
     // Continue without a wait only when the server cleanly ended a healthy watch, when the
     // version has expired and was not listed just now, or after a timeout, which was a wait itself.
     if ((failed || !healthy) && (!expired || listed) && !timedOut)
       wait = Math.max(
         wait,
-        Math.min(backoff.next(), unreachable ? UNREACHABLE_MAX_MS : Number.POSITIVE_INFINITY),
+        unreachable ? Math.min(reconnects.next(), UNREACHABLE_MAX_MS) : backoff.next(),
       )
     try {
       await clock.sleep(wait, signal)

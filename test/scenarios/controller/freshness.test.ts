@@ -7,6 +7,7 @@ import { linkedController } from '../../../src/base/abort.ts'
 import { TransportError } from '../../../src/base/errors.ts'
 import type { Transport } from '../../../src/base/process.ts'
 import { runController } from '../../../src/controller/run.ts'
+import { ApiError } from '../../../src/kube/client/api-error.ts'
 import { CONTROLLER, settingsFor } from '../../support/controller/harness.ts'
 import { agents, story, type Story } from '../../support/controller/story.ts'
 import { HOUR, MINUTE, SECOND } from '../../support/time.ts'
@@ -115,3 +116,58 @@ story(
     expect(refusals(s)).toEqual([])
   },
 )
+
+/** A starting API server denies every request until it has loaded its RBAC roles. */
+type ApiServerState = 'Up' | 'Down' | 'Starting'
+
+/** Runs a controller, and returns a function that sets what its watches meet. */
+function spawnWithRestarts(s: Story): (next: ApiServerState) => void {
+  const open = new Set<AbortController>()
+  let state: ApiServerState = 'Up'
+  function failUnlessUp(): void {
+    if (state === 'Down') throw new TransportError('ConnectionFailed', 'connect ECONNREFUSED')
+    if (state === 'Starting') throw new ApiError('WATCH', { status: 403 })
+  }
+  s.sandbox.spawn(
+    (process, signal) => {
+      const watch: Transport['watch'] = async (request, stop) => {
+        failUnlessUp()
+        const { controller } = linkedController(stop)
+        open.add(controller)
+        return process.transport.watch(request, controller.signal)
+      }
+      const transport = { ...process.transport, watch }
+      return runController({ ...process, transport }, settingsFor(), signal)
+    },
+    { name: 'drover-1', user: CONTROLLER },
+  )
+  return (next) => {
+    state = next
+    for (const controller of open) controller.abort(new TransportError('ConnectionLost', 'aborted'))
+    open.clear()
+  }
+}
+
+for (const downS of [5, 60]) {
+  story(
+    `an API server that denies watches as it starts after ${downS} s is not reported, and delays little`,
+    {},
+    async (s) => {
+      const become = spawnWithRestarts(s)
+      await s.wait(MINUTE)
+      await s.apply(agents())
+      await s.until('a node is claimed', claimed(s))
+      const watches = () => s.sandbox.server.requests.total({ user: CONTROLLER, verb: 'watch' })
+      become('Down')
+      await s.wait(downS * SECOND)
+      become('Starting')
+      await s.wait(6 * SECOND)
+      become('Up')
+      const before = watches()
+      await s.wait(15 * SECOND)
+      expect(refusals(s)).toEqual([])
+      expect(watches() - before).toBe(WATCHES)
+      await s.until('all is done', () => s.complete('agents'))
+    },
+  )
+}

@@ -139,3 +139,34 @@ test('once the API server is back, a watch is reported only if it fails again', 
   troubles.accepted('nodes')
   expect(after(0)).toEqual([false, 'the watch on rolloutpolicies keeps failing: reset'])
 })
+
+test.each(['plans', 'rolloutpolicies', 'secrets'])(
+  'a watch of %s that had permission is reported only when it is still denied after 20 seconds',
+  (resource) => {
+    const { troubles, after } = troubled()
+    const isNeeded = resource !== 'secrets'
+    troubles.accepted(resource)
+    for (const ms of [0, 60_000]) {
+      after(ms)
+      troubles.failed(resource, reset)
+    }
+    expect(troubles.failed(resource, answered(403))).toBe(false)
+    expect(after(19_999)).toEqual([isNeeded, undefined])
+    expect(troubles.failed(resource, answered(403))).toBe(false)
+    expect(after(1)).toEqual([isNeeded, undefined])
+    expect(troubles.failed(resource, answered(403))).toBe(true)
+    expect(after(0)).toEqual([false, answered(403).message])
+  },
+)
+
+test('each start of an API server may deny a watch for a moment', () => {
+  const { troubles, after } = troubled()
+  troubles.accepted('plans')
+  troubles.failed('plans', answered(403))
+  after(60_000)
+  troubles.failed('plans', reset)
+  expect(troubles.failed('plans', answered(403))).toBe(false)
+  troubles.accepted('plans')
+  expect(after(60_000)).toEqual([false, undefined])
+  expect(troubles.failed('plans', answered(403))).toBe(false)
+})
