@@ -27,7 +27,7 @@ export async function installRollBackAndUpgrade(
   const running = await server.invocation()
   const failing = cluster.drover(...upgrade)
   await until('the service has restarted', async () => (await server.invocation()) !== running)
-  await server.on('pkill', '--signal=KILL', '--full', 'main.js payload upgrade')
+  await server.on('pkill', '--signal=KILL', '--full', ' payload upgrade')
   await server.on(
     'sh',
     '-c',

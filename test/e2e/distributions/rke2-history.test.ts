@@ -72,14 +72,8 @@ async function upgrade(run: Run, from: RealRelease, to: RealRelease, ...flags: s
   await verifyAllChanged(run, 'Upgrade', from, to)
 }
 
-const rollBack = (run: Run): Promise<void> =>
-  rollOut(
-    run,
-    ROLLBACK,
-    0,
-    `: ${shortVersion(newest.version)} `,
-    `is back on ${shortVersion(good.version)}`,
-  )
+const rollBack = (run: Run, announcement: string): Promise<void> =>
+  rollOut(run, ROLLBACK, 0, announcement, `is back on ${shortVersion(good.version)}`)
 
 const failedRollout = (
   cluster: RealCluster,
@@ -132,7 +126,7 @@ async function rollBackThePlans(run: Run): Promise<void> {
   const { cluster, audit, rollouts } = run
   const invocations = () => Promise.all(cluster.servers.map((server) => server.invocation()))
   const before = await invocations()
-  await rollBack(run)
+  await rollBack(run, `No node runs ${shortVersion(newest.version)}.`)
   await audit.verify('restarts', async () => expect(await invocations()).toEqual(before))
   const untouched = { from: good.version, state: 'Done', runs: good.version } as const
   const servers = cluster.servers.map(({ name }) => ({ name, ...untouched }))
@@ -170,7 +164,7 @@ async function play(run: Run): Promise<void> {
   for (const repair of repairs) repair()
   await allowAgain(run)
   await upgrade(run, good, newest)
-  await rollBack(run)
+  await rollBack(run, `: ${shortVersion(newest.version)} `)
   await verifyAllChanged(run, 'Rollback', newest, good)
 }
 
