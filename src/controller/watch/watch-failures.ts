@@ -33,8 +33,8 @@ const ESSENTIAL_RESOURCES: ReadonlySet<string> = new Set(['plans', 'nodes', 'job
 
 export interface WatchFailures {
   /**
-   * Records that a watch or list of the resource failed. Returns true when the API server refuses
-   * it, which has to be reported.
+   * Records that a watch or list of the resource failed. Returns true when that counts as a missing
+   * permission, which has to be reported.
    */
   failed(resource: string, error: unknown): boolean
   /** Records that a watch was accepted. Returns true when it was refused before. */
@@ -61,6 +61,8 @@ export interface WatchFailures {
 
 interface Interruption {
   readonly since: number
+  /** A server that is back after an outage gets BROKEN_MS from this time to finish its start. */
+  readonly answeringSince: number | undefined
   readonly message: string
   /** Code of the TransportError; undefined when the API server answered. */
   readonly code: string | undefined
@@ -88,14 +90,20 @@ export function createWatchFailures(clock: Clock): WatchFailures {
       if (interruption.code !== NO_ANSWER && clock.mono() - interruption.since < UNREACHABLE_MS)
         interruptions.set(name, { ...interruption, broken: false })
   }
-  function interrupt(resource: string, error: unknown, failingSince: number): void {
+  function interrupt(resource: string, error: unknown): void {
     // Only Plans that name a Secret need it, and they read it separately.
     if (resource === 'secrets') return
+    const now = clock.mono()
+    const before = interruptions.get(resource)
+    const since = before?.since ?? now
+    const code = error instanceof TransportError ? error.code : undefined
+    const answeringSince = code === undefined ? (before?.answeringSince ?? now) : undefined
     interruptions.set(resource, {
-      since: interruptions.get(resource)?.since ?? failingSince,
+      since,
+      answeringSince,
       message: messageOf(error),
-      code: error instanceof TransportError ? error.code : undefined,
-      broken: clock.mono() - failingSince >= BROKEN_MS,
+      code,
+      broken: now - (answeringSince ?? since) >= BROKEN_MS,
       until: Number.POSITIVE_INFINITY,
     })
   }
@@ -105,7 +113,7 @@ export function createWatchFailures(clock: Clock): WatchFailures {
     responded(resource)
     // A starting API server denies all requests until it has loaded its RBAC roles.
     if (everAccepted.has(resource) && now - since < BROKEN_MS) {
-      interrupt(resource, error, since)
+      interrupt(resource, error)
       return false
     }
     // Upgrades in progress continue, but no further node is claimed.
@@ -121,7 +129,7 @@ export function createWatchFailures(clock: Clock): WatchFailures {
         responded(resource)
         interruptions.delete(resource)
       } else {
-        interrupt(resource, error, interruptions.get(resource)?.since ?? clock.mono())
+        interrupt(resource, error)
       }
       return false
     },

@@ -117,21 +117,22 @@ story(
   },
 )
 
-/** A starting API server denies every request until it has loaded its RBAC roles. */
-type ApiServerState = 'Up' | 'Down' | 'Starting'
+/** A starting API server first lacks its RBAC roles, and then the routes of custom resources. */
+const ERRORS = {
+  Down: new TransportError('ConnectionFailed', 'connect ECONNREFUSED'),
+  WithoutRoles: new ApiError('WATCH', { status: 403 }),
+  WithoutRoutes: new ApiError('WATCH', { status: 503 }),
+}
+type ApiServerState = 'Up' | keyof typeof ERRORS
 
 /** Runs a controller, and returns a function that sets what its watches meet. */
 function spawnWithRestarts(s: Story): (next: ApiServerState) => void {
   const open = new Set<AbortController>()
   let state: ApiServerState = 'Up'
-  function failUnlessUp(): void {
-    if (state === 'Down') throw new TransportError('ConnectionFailed', 'connect ECONNREFUSED')
-    if (state === 'Starting') throw new ApiError('WATCH', { status: 403 })
-  }
   s.sandbox.spawn(
     (process, signal) => {
       const watch: Transport['watch'] = async (request, stop) => {
-        failUnlessUp()
+        if (state !== 'Up') throw ERRORS[state]
         const { controller } = linkedController(stop)
         open.add(controller)
         return process.transport.watch(request, controller.signal)
@@ -148,9 +149,13 @@ function spawnWithRestarts(s: Story): (next: ApiServerState) => void {
   }
 }
 
-for (const downS of [5, 60]) {
+for (const [downS, starting] of [
+  [5, 'WithoutRoles'],
+  [60, 'WithoutRoles'],
+  [60, 'WithoutRoutes'],
+] as const) {
   story(
-    `an API server that denies watches as it starts after ${downS} s is not reported, and delays little`,
+    `an API server that starts ${starting} after ${downS} s is not reported, and delays little`,
     {},
     async (s) => {
       const become = spawnWithRestarts(s)
@@ -160,7 +165,7 @@ for (const downS of [5, 60]) {
       const watches = () => s.sandbox.server.requests.total({ user: CONTROLLER, verb: 'watch' })
       become('Down')
       await s.wait(downS * SECOND)
-      become('Starting')
+      become(starting)
       await s.wait(6 * SECOND)
       become('Up')
       const before = watches()

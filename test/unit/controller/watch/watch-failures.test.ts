@@ -24,6 +24,7 @@ test.each(['plans', 'nodes', 'jobs', 'pods'])(
   (resource) => {
     const { troubles, after } = troubled()
     expect(troubles.failed(resource, reset)).toBe(false)
+    troubles.failed(resource, answered(500))
     expect(after(0)).toEqual([true, undefined])
     expect(after(19_999)).toEqual([true, undefined])
     after(1)
@@ -169,4 +170,17 @@ test('each start of an API server may deny a watch for a moment', () => {
   troubles.accepted('plans')
   expect(after(60_000)).toEqual([false, undefined])
   expect(troubles.failed('plans', answered(403))).toBe(false)
+})
+
+test('an API server that starts after an outage has 20 seconds from its first answer', () => {
+  const { troubles, after } = troubled()
+  troubles.accepted('plans')
+  troubles.failed('plans', reset)
+  after(60_000)
+  troubles.failed('plans', answered(403))
+  after(19_999)
+  troubles.failed('plans', answered(429))
+  expect(after(1)).toEqual([true, undefined])
+  troubles.failed('plans', answered(429))
+  expect(troubles.refusal()?.endedBy).toBe('cluster')
 })
