@@ -1,14 +1,16 @@
 /**
  * Finds the releases of RKE2 and K3s in the folder that the user provides.
  *
- * The scenarios pass with RKE2 and K3s built from their source of February 2026, runc 1.1, and
- * upstream's upgrade and Helm scripts on stand-in base images. In those builds, RKE2 goes from
- * Kubernetes 1.33 with etcd 3.5 to 1.34 with etcd 3.6. The K3s releases differ only in their
- * version strings and in the image tags of CoreDNS and Traefik, which are always 1.14.3 and 3.7.1.
+ * The scenarios have run with RKE2 and K3s built from their source of February 2026, runc 1.1, and
+ * upstream's upgrade and Helm scripts on stand-in base images. Those builds limit what they prove:
  *
- * For rke2-charts, RKE2 has helm-controller v0.17.7, the script of klipper-helm v0.13.3 with Helm
- * 4.1 but without its plugins, and published charts of flannel and CoreDNS. The charts and their
- * images' tags change between releases. The programs are always flannel 0.28.0 and CoreDNS 1.8.4.
+ * - RKE2 has Kubernetes 1.32.3, 1.33.4 or 1.34.3, so the patches of a minor version share their
+ *   code. Every release has etcd 3.6.7, under its own image tag.
+ * - RKE2 has helm-controller v0.17.7, the script of klipper-helm v0.13.3 with Helm 4.1 but without
+ *   its plugins, and published charts. The charts and their images' tags change in the newest
+ *   release. The programs are always flannel 0.28.0 and CoreDNS 1.8.4.
+ * - The K3s releases differ only in their version strings and in the image tags of CoreDNS and
+ *   Traefik, which are always 1.14.3 and 3.7.1.
  */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
