@@ -5,7 +5,7 @@
 import { expect } from '@jest/globals'
 import { linkedController } from '../../../src/base/abort.ts'
 import { TransportError } from '../../../src/base/errors.ts'
-import type { Transport } from '../../../src/base/process.ts'
+import type { Process, Transport } from '../../../src/base/process.ts'
 import { runController } from '../../../src/controller/run.ts'
 import { ApiError } from '../../../src/kube/client/api-error.ts'
 import { CONTROLLER, settingsFor } from '../../support/controller/harness.ts'
@@ -80,37 +80,48 @@ for (const [interval, progressMs] of [
   )
 }
 
+/** Runs a controller, and returns a function that disconnects its watches of these paths. */
+function spawnWithWatchHook(
+  s: Story,
+  paths: RegExp,
+  beforeWatch: (process: Process, stop: AbortSignal) => Promise<void>,
+): () => void {
+  const open = new Set<AbortController>()
+  s.sandbox.spawn(
+    (process, signal) => {
+      const watch: Transport['watch'] = async (request, stop) => {
+        if (!paths.test(request.path)) return process.transport.watch(request, stop)
+        await beforeWatch(process, stop)
+        const { controller } = linkedController(stop)
+        open.add(controller)
+        return process.transport.watch(request, controller.signal)
+      }
+      const transport = { ...process.transport, watch }
+      return runController({ ...process, transport }, settingsFor(), signal)
+    },
+    { name: 'drover-1', user: CONTROLLER },
+  )
+  return () => {
+    for (const controller of open) controller.abort(new TransportError('ConnectionLost', 'aborted'))
+    open.clear()
+  }
+}
+
 story(
   'the restart of one API server is not reported, although the next watch hangs',
   {},
   async (s) => {
-    const open = new Set<AbortController>()
     let hangs = false
-    s.sandbox.spawn(
-      (process, signal) => {
-        const watch: Transport['watch'] = async (request, stop) => {
-          if (!request.path.endsWith('/plans')) return process.transport.watch(request, stop)
-          if (hangs) {
-            hangs = false
-            await process.clock.sleep(24 * SECOND, stop)
-          }
-          const { controller } = linkedController(stop)
-          open.add(controller)
-          return process.transport.watch(request, controller.signal)
-        }
-        return runController(
-          { ...process, transport: { ...process.transport, watch } },
-          settingsFor(),
-          signal,
-        )
-      },
-      { name: 'drover-1', user: CONTROLLER },
-    )
+    const disconnect = spawnWithWatchHook(s, /\/plans$/, async ({ clock }, stop) => {
+      if (!hangs) return
+      hangs = false
+      await clock.sleep(24 * SECOND, stop)
+    })
     await s.wait(30 * SECOND)
     await s.apply(agents())
     await s.until('a node is claimed', claimed(s))
     hangs = true
-    for (const controller of open) controller.abort(new TransportError('ConnectionLost', 'aborted'))
+    disconnect()
     await s.until('all is done', () => s.complete('agents'))
     expect(hangs).toBe(false)
     expect(refusals(s)).toEqual([])
@@ -127,25 +138,13 @@ type ApiServerState = 'Up' | keyof typeof ERRORS
 
 /** Runs a controller, and returns a function that sets what its watches meet. */
 function spawnWithRestarts(s: Story): (next: ApiServerState) => void {
-  const open = new Set<AbortController>()
   let state: ApiServerState = 'Up'
-  s.sandbox.spawn(
-    (process, signal) => {
-      const watch: Transport['watch'] = async (request, stop) => {
-        if (state !== 'Up') throw ERRORS[state]
-        const { controller } = linkedController(stop)
-        open.add(controller)
-        return process.transport.watch(request, controller.signal)
-      }
-      const transport = { ...process.transport, watch }
-      return runController({ ...process, transport }, settingsFor(), signal)
-    },
-    { name: 'drover-1', user: CONTROLLER },
-  )
+  const disconnect = spawnWithWatchHook(s, /./, async () => {
+    if (state !== 'Up') throw ERRORS[state]
+  })
   return (next) => {
     state = next
-    for (const controller of open) controller.abort(new TransportError('ConnectionLost', 'aborted'))
-    open.clear()
+    disconnect()
   }
 }
 
