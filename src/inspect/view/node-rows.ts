@@ -10,7 +10,7 @@ import { compareToTarget } from '../../api/releases/version.ts'
 import type { Work } from '../../api/state/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { ascending, firstIf, inOrder, lastIf } from '../../base/order.ts'
-import { selectNodes } from '../../rollout/public/decisions.ts'
+import { needsManualRetry, selectNodes } from '../../rollout/public/decisions.ts'
 import {
   hasOutdatedLabel,
   type NodeView,
@@ -21,7 +21,7 @@ import {
   workOn,
 } from '../../rollout/public/state.ts'
 import { currentUpgradesOf, recordedRollouts } from './current-rollout.ts'
-import { type Wait, waitsOf } from './pending-nodes.ts'
+import { ownHoldOf, type Wait, waitsOf } from './pending-nodes.ts'
 import type { NodeRow } from './view.ts'
 
 /** A Plan that could be read. */
@@ -52,7 +52,7 @@ export function rowsOf(
     const wave = waveOf.get(node.name)
     const state = isDone(node)
       ? { phase: 'Done' as const, steps: stepsDone(plan, upgrades.get(node.name)) }
-      : stateOf(view.key, node, statuses.get(node.name), upgrades.get(node.name), plan)
+      : stateOf(view, node, statuses.get(node.name), upgrades.get(node.name), reconcile)
     const wait = state.phase === 'Pending' ? waits.get(node.name) : undefined
     const about = { name: node.name, plan: metadata.name, ...(wave === undefined ? {} : { wave }) }
     return wait === undefined
@@ -138,13 +138,24 @@ function phaseAfterUpgrade(node: NodeView, work: Work | undefined): Phase | unde
   return hasChanged ? 'Verifying' : undefined
 }
 
+/** A retry's claim removes the node from the Plan's status before it replaces the node's record. */
+function isRetryStarting({ key, plan }: ReadPlan, node: NodeView, reconcile: Reconcile): boolean {
+  return (
+    reconcile.hasSlot(key, node) &&
+    plan.status.nodeStatuses?.some(({ name }) => name === node.name) !== true &&
+    ownHoldOf(plan) === undefined &&
+    !needsManualRetry(node, key, reconcile)
+  )
+}
+
 function stateOf(
-  key: string,
+  view: ReadPlan,
   node: NodeView,
   reported: NodeStatus | undefined,
   upgrade: NodeUpgrade | undefined,
-  plan: Plan,
+  reconcile: Reconcile,
 ): Pick<NodeRow, 'phase' | 'message' | 'since' | 'steps'> {
+  const { key, plan } = view
   const work = workOn(node, key)
   const past = recordOf(node).past?.[key]
   const failed = work === undefined && past?.hash === plan.status.latestHash
@@ -161,7 +172,7 @@ function stateOf(
     phaseAfterUpgrade(node, work) ??
     (ofStatus as Phase | undefined) ??
     ofRecord ??
-    (failed ? 'Failed' : 'Pending')
+    (failed && !isRetryStarting(view, node, reconcile) ? 'Failed' : 'Pending')
   const message = entry?.message ?? (failed ? past.message : undefined)
   const since = entry?.since ?? (failed ? past.at : undefined)
   const steps: (readonly [string, string])[] = []

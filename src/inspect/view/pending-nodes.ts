@@ -2,7 +2,8 @@
  * What each pending node waits for. The Plan's status names 20 nodes at most, and none while the
  * Plan itself is blocked, so the guards that need only Plans, Nodes and RolloutPolicies run here.
  */
-import type { NodeStatus } from '../../api/plan/status.ts'
+import type { Plan } from '../../api/plan/plan.ts'
+import type { NodeStatus, PlanStatus } from '../../api/plan/status.ts'
 import { SUPERVISED } from '../../api/policy/supervision.ts'
 import {
   blocker,
@@ -94,6 +95,10 @@ interface ReportedBlocker {
   readonly since?: string | number
 }
 
+/** What holds back the whole Plan, as opposed to one of its nodes. */
+export const ownHoldOf = ({ status: { leadingHold } }: Plan): PlanStatus['leadingHold'] =>
+  leadingHold?.node === undefined ? leadingHold : undefined
+
 function waitOf(
   rollout: Rollout,
   { node, blocker: found, servers }: Waiting,
@@ -115,9 +120,8 @@ function waitOf(
   }
   if (reported !== undefined && (isFoundByReconcile(reported) || reported.reason === 'NodeBusy'))
     return { ...fieldsOf(reported), skipped: true }
-  const { leadingHold } = rollout.plan.status
-  const isOwn = leadingHold !== undefined && leadingHold.node === undefined
-  const ofPlan = isOwn && !stops.hasEnded(leadingHold) ? leadingHold : stops.current[0]
+  const hold = ownHoldOf(rollout.plan)
+  const ofPlan = hold !== undefined && !stops.hasEnded(hold) ? hold : stops.current[0]
   const turn = reported ?? waveBlocker(rollout, node, reconcile) ?? ofPlan ?? servers
   if (turn === undefined) return {}
   const { since, ...fields } = fieldsOf(turn)

@@ -19,8 +19,7 @@ const failedNodesOf = ({ plan, key, hash }: Rollout, reconcile: Reconcile): read
     .filter((node) => !workOn(node, key) && recordOf(node).past?.[key]?.hash === hash)
 
 /** No policy changes this limit, because the next node probably has the same configuration. */
-function requireNoFailedRestart(rollout: Rollout, reconcile: Reconcile): Blocker | undefined {
-  const [failed] = failedNodesOf(rollout, reconcile)
+function requireNoFailedRestart([failed]: readonly NodeView[]): Blocker | undefined {
   if (failed === undefined) return undefined
   return blocker(
     'MaxFailuresExceeded',
@@ -35,12 +34,29 @@ export function requireFailedNodesWithinLimit(
   rollout: Rollout,
   reconcile: Reconcile,
 ): Blocker | undefined {
+  return requireWithinLimit(rollout, failedNodesOf(rollout, reconcile))
+}
+
+/**
+ * Returns true when the limit needs no operator, because the claims of these nodes will lift it.
+ * A node that is down still counts, because its retry cannot start.
+ */
+export function isWithinLimitAfterRetries(
+  rollout: Rollout,
+  retried: ReadonlySet<NodeView>,
+  reconcile: Reconcile,
+): boolean {
+  const staysFailed = (node: NodeView): boolean => !retried.has(node) || node.ready !== 'True'
+  const failed = failedNodesOf(rollout, reconcile).filter(staysFailed)
+  return requireWithinLimit(rollout, failed) === undefined
+}
+
+function requireWithinLimit(rollout: Rollout, failed: readonly NodeView[]): Blocker | undefined {
   const { hash, rules } = rollout
   const { policy, failure } = rules
-  if (rollout.operation.stopsAtFirstFailure) return requireNoFailedRestart(rollout, reconcile)
+  if (rollout.operation.stopsAtFirstFailure) return requireNoFailedRestart(failed)
   if (policy === undefined || hash === '') return undefined
   const limit = Math.max(1, scaleIntOrPercent(failure.maxFailures, rollout.selected.size, 'down'))
-  const failed = failedNodesOf(rollout, reconcile)
   if (failed.length < limit) return undefined
   return blocker(
     'MaxFailuresExceeded',

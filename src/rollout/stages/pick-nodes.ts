@@ -5,7 +5,11 @@
 import { type Blocker, blocker, hasCause } from '../../api/reasons/reasons.ts'
 import { NODE_GUARDS } from '../guards/all-guards.ts'
 import { failureLimitBlockers, requireFailuresWithinLimits } from '../guards/drain-timeouts.ts'
-import { drainTimeoutOf, isNodeRetryRequested } from '../guards/failures.ts'
+import {
+  drainTimeoutOf,
+  isNodeRetryRequested,
+  isWithinLimitAfterRetries,
+} from '../guards/failures.ts'
 import { nodeStartBlockers } from '../guards/gates.ts'
 import { checkNode } from '../guards/guard.ts'
 import { acquireKuredLock } from '../guards/kured.ts'
@@ -55,6 +59,8 @@ interface Selection {
   readonly rollout: Rollout
   /** Candidates that already occupy a slot. */
   readonly again: ReadonlySet<NodeView>
+  /** Returns true for a limit that their claims will lift. It applies, but is not reported. */
+  readonly endsWithRetries: (found: Blocker) => boolean
   /**
    * Free slots for those candidates, and for all others. Under a policy, both share the same slots.
    */
@@ -71,7 +77,7 @@ interface Selection {
 
 /**
  * Returns what blocks the node, or undefined when nothing does. An empty list means that the
- * blocker is reported on the Plan.
+ * blocker is reported on the Plan or on another node.
  */
 type ClaimCheck = (
   node: NodeView,
@@ -79,10 +85,11 @@ type ClaimCheck = (
   reconcile: Reconcile,
 ) => readonly Blocker[] | undefined
 
-const requireGuardsPassed: ClaimCheck = (node, { rollout }, reconcile) => {
+const requireGuardsPassed: ClaimCheck = (node, { rollout, endsWithRetries }, reconcile) => {
   const found =
     checkNode(NODE_GUARDS, rollout, node, reconcile) ??
     requireFailuresWithinLimits(rollout, node, reconcile)
+  if (found !== undefined && endsWithRetries(found)) return []
   if (hasCause(found?.reason, 'DisruptionLimit')) {
     // This blocker ends soon, so the node keeps its pull pod.
     keepPull(rollout, node, reconcile)
@@ -324,14 +331,18 @@ function beginSelection(rollout: Rollout, slots: Slots, reconcile: Reconcile): S
     rollout.rules.policy === undefined
       ? { again: free, others: free - again.size }
       : { again: shared, others: shared }
+  const willBeWithinLimit = isWithinLimitAfterRetries(rollout, again, reconcile)
+  const endsWithRetries = ({ reason }: Blocker): boolean =>
+    reason === 'MaxFailuresExceeded' && willBeWithinLimit
   for (const found of failureLimitBlockers(rollout, reconcile))
-    if (found !== undefined) reconcile.blockPlan(rollout.key, found)
+    if (found !== undefined && !endsWithRetries(found)) reconcile.blockPlan(rollout.key, found)
   const ahead = Math.min(MAX_AHEAD, limit)
   const left = Math.max(0, room.others) + ahead + again.size
   const pulls = { left, ahead, slow: 0, failed: 0 }
   return {
     rollout,
     again,
+    endsWithRetries,
     free: room,
     pulls,
     passedOver: 0,

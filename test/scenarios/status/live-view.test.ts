@@ -6,11 +6,11 @@ import { changes } from '../../../src/inspect/view/status-changes.ts'
 import { drawStatus } from '../../../src/inspect/view/status-text.ts'
 import type { View } from '../../../src/inspect/view/view.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
-import { NEW, settingsFor } from '../../support/controller/harness.ts'
+import { NEW, OLD, settingsFor } from '../../support/controller/harness.ts'
 import { rolloutPolicy } from '../../support/policy.ts'
 import { MINUTE } from '../../support/time.ts'
 import { type Cluster, idle } from '../commands/upgrade/harness.ts'
-import { supervisedCluster } from '../commands/upgrade/rollback-kit.ts'
+import { patchPlans, supervisedCluster } from '../commands/upgrade/rollback-kit.ts'
 import { clusterAt } from '../commands/upgrade/steps-kit.ts'
 
 const watches: AbortController[] = []
@@ -78,6 +78,64 @@ test('phases follow the machines and never go back, and Done follows the health 
   expect(secondsIn['CheckingHealth']).toBeGreaterThanOrEqual(89)
   // The command polls, and so ends a moment later.
   expect(secondsIn['Done']).toBeLessThanOrEqual(5)
+})
+
+/** The server's first attempt has failed, and a second one would succeed. */
+async function withFailedServer(failure: object) {
+  const cluster = await supervisedCluster({ cluster: { servers: 1, agents: 0 } })
+  const { trouble } = cluster.sandbox.machines.get('server-1')!
+  const view = await watching(cluster)
+  const phase = () => view().nodes?.[0]?.phase
+  const annotate = (annotations: object) =>
+    patchPlans(cluster, { metadata: { annotations } }, ['server-plan'])
+  await cluster.apply(rolloutPolicy({ failure }))
+  trouble.payload = { refusal: 'Busy' }
+  await cluster.run(`--to ${NEW} --yes --no-wait`)
+  await cluster.wait(() => cluster.plan('server-plan')?.status?.nodeCounts?.failed === 1)
+  trouble.payload = {}
+  return { cluster, phase, annotate }
+}
+
+test.each([
+  ['a requested', { retries: 0 }, { 'drover.io/retry': '1' }],
+  ['an automatic', { retries: 1, backoff: { base: '30s' } }, {}],
+])('%s retry does not show the old failure again', async (_, failure, annotations) => {
+  const { cluster, phase, annotate } = await withFailedServer(failure)
+  const phases = [phase()]
+
+  await annotate(annotations)
+  await cluster.wait(() => {
+    const current = phase()
+    if (current !== phases.at(-1)) phases.push(current)
+    return current === 'Upgrading'
+  }, 5 * MINUTE)
+
+  expect(phases).toEqual(['Failed', 'Pending', 'Preflight', 'Upgrading'])
+})
+
+test('drover upgrade follows a retry that takes a minute to start', async () => {
+  const { cluster, annotate } = await withFailedServer({ retries: 0 })
+  const { trouble } = cluster.sandbox.machines.get('server-1')!
+  trouble.diskPressure = true
+  await idle(cluster, 1)
+
+  await annotate({ 'drover.io/retry': '1' })
+  const run = cluster.start(`--to ${NEW} --yes --ignore-check-errors`)
+  await idle(cluster, 1)
+  expect(cluster.versions()).toEqual([OLD])
+  trouble.diskPressure = false
+
+  expect(await run.done()).toMatchObject({ code: 0 })
+  expect(cluster.versions()).toEqual([NEW])
+})
+
+test('a node stays failed while a pause holds back its retry', async () => {
+  const { cluster, phase, annotate } = await withFailedServer({ retries: 0 })
+
+  await annotate({ 'drover.io/retry': '1', 'drover.io/paused': 'true' })
+  await cluster.wait(() => false, MINUTE)
+
+  expect(phase()).toBe('Failed')
 })
 
 test('a restarting server shows its new version although the watches are silent', async () => {

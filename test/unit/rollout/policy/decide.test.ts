@@ -781,6 +781,24 @@ describe('failure', () => {
     ).toEqual(['f'])
   })
 
+  test.each([
+    ['both failed nodes are retried', { retry: '1' }, ['f', 'g'], 'False'],
+    ['one of two is retried', {}, ['f'], 'True'],
+    ['one of two retried nodes is down', { retry: '1', ready: 'Unknown' }, ['f'], 'True'],
+  ] as const)('maxFailures: claims and the stall when %s', (_, second, claims, stalled) => {
+    const view = plan({ concurrency: 5 }, { status: { applying: ['f', 'g'] } })
+    const world = ready(view, {}, [
+      { ...aFailed(view, 'f'), retry: '1' },
+      { ...aFailed(view, 'g'), ...second },
+      aNode('a'),
+    ])
+    const status = actions(decide(world), 'writeStatus')[0]?.status
+
+    expect(claimed(world).toSorted()).toEqual(claims)
+    expect(status?.conditions?.find(({ type }) => type === 'Stalled')?.status).toBe(stalled)
+    expect(JSON.stringify(status).includes('MaxFailuresExceeded')).toBe(stalled === 'True')
+  })
+
   test('retries: without any left, a failed node needs an operator', () => {
     const view = plan({ concurrency: 5 }, { status: { applying } })
     expect(holdsOn(decide(ready(view, {}, [aFailed(view, 'f')])), PLAN, 'f')).toEqual([
