@@ -103,7 +103,7 @@ export function createWatchFailures(clock: Clock): WatchFailures {
       answeringSince,
       message: messageOf(error),
       code,
-      broken: now - (answeringSince ?? since) >= BROKEN_MS,
+      broken: now - (answeringSince ?? since) >= BROKEN_MS || now - since >= UNREACHABLE_MS,
       until: Number.POSITIVE_INFINITY,
     })
   }

@@ -184,3 +184,17 @@ test('an API server that starts after an outage has 20 seconds from its first an
   troubles.failed('plans', answered(429))
   expect(troubles.refusal()?.endedBy).toBe('cluster')
 })
+
+test.each([403, 503])(
+  'lost connections renew the time for a %d only for five minutes',
+  (status) => {
+    const { troubles, after } = troubled()
+    troubles.accepted('rolloutpolicies')
+    for (let round = 0; round < 10; round++) {
+      troubles.failed('rolloutpolicies', reset)
+      after(30_000)
+      troubles.failed('rolloutpolicies', answered(status))
+    }
+    expect(after(0)).toEqual([false, expect.stringContaining('keeps failing')])
+  },
+)
