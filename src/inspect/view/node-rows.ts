@@ -10,7 +10,7 @@ import { compareToTarget } from '../../api/releases/version.ts'
 import type { Work } from '../../api/state/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { ascending, firstIf, inOrder, lastIf } from '../../base/order.ts'
-import { needsManualRetry, selectNodes } from '../../rollout/public/decisions.ts'
+import { isRetryDue, selectNodes } from '../../rollout/public/decisions.ts'
 import {
   hasOutdatedLabel,
   type NodeView,
@@ -144,7 +144,7 @@ function isRetryStarting({ key, plan }: ReadPlan, node: NodeView, reconcile: Rec
     reconcile.hasSlot(key, node) &&
     plan.status.nodeStatuses?.some(({ name }) => name === node.name) !== true &&
     ownHoldOf(plan) === undefined &&
-    !needsManualRetry(node, key, reconcile)
+    isRetryDue(node, key, reconcile)
   )
 }
 

@@ -111,6 +111,14 @@ export function nextAttempt(rollout: Rollout, past: FailureRecord): number | und
   return at + backoffMs(rollout, past.attempts)
 }
 
+/** Returns true when a retry of the failed node was requested, or its backoff is over. */
+export function isRetryDue(node: NodeView, plan: PlanKey, { rollouts, now }: Reconcile): boolean {
+  const [rollout, past] = [rollouts.get(plan), recordOf(node).past?.[plan]]
+  if (rollout === undefined || past === undefined) return false
+  const next = nextAttempt(rollout, past)
+  return isNodeRetryRequested(rollout, node, past) || (next !== undefined && next <= now.wall)
+}
+
 /** Returns true when the failed node is not retried until an operator asks for it. */
 export function needsManualRetry(node: NodeView, plan: PlanKey, { rollouts }: Reconcile): boolean {
   const [rollout, past] = [rollouts.get(plan), recordOf(node).past?.[plan]]

@@ -21,7 +21,7 @@ export {
   snapshotOverride,
   takesSnapshot,
 } from '../guards/etcd-snapshot.ts'
-export { drainTimeoutOf, isRetryRequested, needsManualRetry } from '../guards/failures.ts'
+export { drainTimeoutOf, isRetryDue, isRetryRequested } from '../guards/failures.ts'
 export { checkNode, checkPlan, type NodeGuard, reasonGiven } from '../guards/guard.ts'
 export {
   optionRisks,

@@ -4,12 +4,8 @@
  */
 import { type Blocker, blocker, hasCause } from '../../api/reasons/reasons.ts'
 import { NODE_GUARDS } from '../guards/all-guards.ts'
-import { failureLimitBlockers, requireFailuresWithinLimits } from '../guards/drain-timeouts.ts'
-import {
-  drainTimeoutOf,
-  isNodeRetryRequested,
-  isWithinLimitAfterRetries,
-} from '../guards/failures.ts'
+import { requireFailuresWithinLimits } from '../guards/drain-timeouts.ts'
+import { isNodeRetryRequested } from '../guards/failures.ts'
 import { nodeStartBlockers } from '../guards/gates.ts'
 import { checkNode } from '../guards/guard.ts'
 import { acquireKuredLock } from '../guards/kured.ts'
@@ -33,6 +29,7 @@ import {
   requireImageOnNode,
 } from './image-pull.ts'
 import { releaseImageBlockers } from './release-images.ts'
+import { type CheckedNode, reportCandidates } from './report-candidates.ts'
 import type { Admission, Slots } from './stage.ts'
 
 /**
@@ -40,13 +37,6 @@ import type { Admission, Slots } from './stage.ts'
  * cost about six lists a second.
  */
 const PASSED_OVER_GROUP = 20
-
-/**
- * How many candidates are reported by name; the others are only counted. Nodes that could not be
- * drained come last in the queue but may block others, so they have a separate allowance of the
- * same size.
- */
-const MAX_REPORTED = 50
 
 /**
  * Nodes are claimed in order, so the queue waits up to this long for a node that is pulling the
@@ -59,8 +49,6 @@ interface Selection {
   readonly rollout: Rollout
   /** Candidates that already occupy a slot. */
   readonly again: ReadonlySet<NodeView>
-  /** Returns true for a limit that their claims will lift. It applies, but is not reported. */
-  readonly endsWithRetries: (found: Blocker) => boolean
   /**
    * Free slots for those candidates, and for all others. Under a policy, both share the same slots.
    */
@@ -77,7 +65,7 @@ interface Selection {
 
 /**
  * Returns what blocks the node, or undefined when nothing does. An empty list means that the
- * blocker is reported on the Plan or on another node.
+ * blocker is reported on the Plan.
  */
 type ClaimCheck = (
   node: NodeView,
@@ -85,11 +73,10 @@ type ClaimCheck = (
   reconcile: Reconcile,
 ) => readonly Blocker[] | undefined
 
-const requireGuardsPassed: ClaimCheck = (node, { rollout, endsWithRetries }, reconcile) => {
+const requireGuardsPassed: ClaimCheck = (node, { rollout }, reconcile) => {
   const found =
     checkNode(NODE_GUARDS, rollout, node, reconcile) ??
     requireFailuresWithinLimits(rollout, node, reconcile)
-  if (found !== undefined && endsWithRetries(found)) return []
   if (hasCause(found?.reason, 'DisruptionLimit')) {
     // This blocker ends soon, so the node keeps its pull pod.
     keepPull(rollout, node, reconcile)
@@ -298,25 +285,17 @@ function claimAmong(
   if (waiting.length === 0) return { claims: [], line: [] }
   const selection = beginSelection(rollout, slots, reconcile)
   const claims: NodeView[] = []
-  const reported = { undrained: 0, others: 0 }
-  let canProgress = false
+  const checked: CheckedNode[] = []
   for (const node of waiting) {
     if (selection.pulls.left <= 0) break
     const blockers = firstBlockers(node, selection, reconcile)
+    checked.push({ node, blockers: blockers ?? [], isAwaited: selection.awaited === node.name })
     if (blockers === undefined) {
       claims.push(node)
       occupySlot(node, selection, reconcile)
-    } else if (blockers.length > 0) {
-      for (const { retryAt } of blockers) if (retryAt !== undefined) reconcile.wakeAtWall(retryAt)
-      // A Plan counts as stalled when all reported nodes need manual action.
-      const isFirstToProgress =
-        !canProgress && !blockers.some(({ endedBy }) => endedBy === 'person')
-      const kind = drainTimeoutOf(rollout, node) === undefined ? 'others' : 'undrained'
-      if (++reported[kind] <= MAX_REPORTED || isFirstToProgress)
-        reconcile.node(rollout.key, node.name, 'Pending', ...blockers)
-      if (isFirstToProgress) canProgress = true
     }
   }
+  reportCandidates(rollout, selection.again, checked, reconcile)
   return { claims, line: waiting.filter((node) => !claims.includes(node)) }
 }
 
@@ -331,18 +310,12 @@ function beginSelection(rollout: Rollout, slots: Slots, reconcile: Reconcile): S
     rollout.rules.policy === undefined
       ? { again: free, others: free - again.size }
       : { again: shared, others: shared }
-  const willBeWithinLimit = isWithinLimitAfterRetries(rollout, again, reconcile)
-  const endsWithRetries = ({ reason }: Blocker): boolean =>
-    reason === 'MaxFailuresExceeded' && willBeWithinLimit
-  for (const found of failureLimitBlockers(rollout, reconcile))
-    if (found !== undefined && !endsWithRetries(found)) reconcile.blockPlan(rollout.key, found)
   const ahead = Math.min(MAX_AHEAD, limit)
   const left = Math.max(0, room.others) + ahead + again.size
   const pulls = { left, ahead, slow: 0, failed: 0 }
   return {
     rollout,
     again,
-    endsWithRetries,
     free: room,
     pulls,
     passedOver: 0,

@@ -6,11 +6,11 @@ import { changes } from '../../../src/inspect/view/status-changes.ts'
 import { drawStatus } from '../../../src/inspect/view/status-text.ts'
 import type { View } from '../../../src/inspect/view/view.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
-import { NEW, OLD, settingsFor } from '../../support/controller/harness.ts'
+import { NEW, settingsFor } from '../../support/controller/harness.ts'
 import { rolloutPolicy } from '../../support/policy.ts'
 import { MINUTE } from '../../support/time.ts'
 import { type Cluster, idle } from '../commands/upgrade/harness.ts'
-import { patchPlans, supervisedCluster } from '../commands/upgrade/rollback-kit.ts'
+import { patchPlans, stored, supervisedCluster } from '../commands/upgrade/rollback-kit.ts'
 import { clusterAt } from '../commands/upgrade/steps-kit.ts'
 
 const watches: AbortController[] = []
@@ -81,8 +81,10 @@ test('phases follow the machines and never go back, and Done follows the health 
 })
 
 /** The server's first attempt has failed, and a second one would succeed. */
-async function withFailedServer(failure: object) {
-  const cluster = await supervisedCluster({ cluster: { servers: 1, agents: 0 } })
+async function withFailedServer(failure: object, pullMs = 2000) {
+  const cluster = await supervisedCluster({
+    cluster: { servers: 1, agents: 0, machine: (spec) => ({ ...spec, pullMs }) },
+  })
   const { trouble } = cluster.sandbox.machines.get('server-1')!
   const view = await watching(cluster)
   const phase = () => view().nodes?.[0]?.phase
@@ -91,7 +93,7 @@ async function withFailedServer(failure: object) {
   await cluster.apply(rolloutPolicy({ failure }))
   trouble.payload = { refusal: 'Busy' }
   await cluster.run(`--to ${NEW} --yes --no-wait`)
-  await cluster.wait(() => cluster.plan('server-plan')?.status?.nodeCounts?.failed === 1)
+  await cluster.wait(() => stored(cluster).status?.nodeCounts?.failed === 1)
   trouble.payload = {}
   return { cluster, phase, annotate }
 }
@@ -113,20 +115,42 @@ test.each([
   expect(phases).toEqual(['Failed', 'Pending', 'Preflight', 'Upgrading'])
 })
 
-test('drover upgrade follows a retry that takes a minute to start', async () => {
-  const { cluster, annotate } = await withFailedServer({ retries: 0 })
-  const { trouble } = cluster.sandbox.machines.get('server-1')!
-  trouble.diskPressure = true
-  await idle(cluster, 1)
+test('drover upgrade follows a retry that has to pull its image', async () => {
+  const { cluster, annotate } = await withFailedServer({ retries: 0 }, MINUTE)
+  const images = cluster.sandbox.machines.get('server-1')!.images as Map<string, number>
+  images.clear()
 
   await annotate({ 'drover.io/retry': '1' })
-  const run = cluster.start(`--to ${NEW} --yes --ignore-check-errors`)
-  await idle(cluster, 1)
-  expect(cluster.versions()).toEqual([OLD])
-  trouble.diskPressure = false
 
-  expect(await run.done()).toMatchObject({ code: 0 })
+  expect(await cluster.run(`--to ${NEW} --yes`)).toMatchObject({ code: 0 })
   expect(cluster.versions()).toEqual([NEW])
+})
+
+test('the checks before a drain do not stall a retry again', async () => {
+  const cluster = await supervisedCluster({ cluster: { servers: 1, agents: 1 } })
+  const { trouble } = cluster.sandbox.machines.get('server-1')!
+  const status = () => cluster.plan('server-plan')?.status
+  const isStopped = () => status()?.leadingHold?.reason === 'MaxFailuresExceeded'
+  await cluster.apply(rolloutPolicy({ failure: { retries: 0 } }))
+  trouble.payload = { refusal: 'Busy' }
+  expect(await cluster.run(`--to ${NEW} --yes`)).toMatchObject({ code: 3 })
+  trouble.payload = {}
+
+  await patchPlans(cluster, { metadata: { annotations: { 'drover.io/retry': '1' } } })
+  await cluster.wait(() => isStopped() || cluster.complete('server-plan'), 10 * MINUTE)
+
+  expect([isStopped(), cluster.complete('server-plan')]).toEqual([false, true])
+})
+
+test('a retry that cannot start leaves the rollout stopped', async () => {
+  const { cluster } = await withFailedServer({ retries: 1, backoff: { base: '30s' } })
+
+  cluster.sandbox.machines.get('server-1')!.trouble.diskPressure = true
+  await idle(cluster, 2)
+
+  expect(cluster.plan('server-plan')?.status?.conditions).toContainEqual(
+    expect.objectContaining({ type: 'Stalled', status: 'True', reason: 'MaxFailuresExceeded' }),
+  )
 })
 
 test('a node stays failed while a pause holds back its retry', async () => {

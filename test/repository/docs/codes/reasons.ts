@@ -74,7 +74,7 @@ export const BLOCKERS: Record<BlockerReason, string> = {
     "Drover is waiting for [kured's lock](reference/gates.md#kured). You must act if the lock is unreadable or belongs to a deleted node, or if kured's DaemonSet is missing.",
   ManagedElsewhere:
     "Rancher or Cluster API manages the node's version. Upgrade it there, or set the policy's `managedElsewhere: Ignore`.",
-  MaxFailuresExceeded: 'The Plan has reached `failure.maxFailures`.',
+  MaxFailuresExceeded: 'The Plan has reached `failure.maxFailures`. Automatic retries still run.',
   MemoryUnreadable:
     'The annotation `drover.io/rollout` is corrupt. Restore it if you can. After a reset, Drover resolves the channel and assigns waves again, forgets a deleted policy, and may repeat notifications.',
   NamespaceHeld: "The Plan's namespace is on hold.",

@@ -799,6 +799,15 @@ describe('failure', () => {
     expect(JSON.stringify(status).includes('MaxFailuresExceeded')).toBe(stalled === 'True')
   })
 
+  test('maxFailures: a retry that waits for the slot of another does not stall the Plan', () => {
+    const view = plan({ concurrency: 1 }, { status: { applying: ['f', 'g'] } })
+    const nodes = [inFlight(view, 'f'), { ...aFailed(view, 'g'), retry: '1' }, aNode('a')]
+    const decision = decide(ready(view, {}, nodes))
+
+    expect(holdsOn(decision, PLAN, 'g')).toEqual(['ConcurrencyReached'])
+    expect(decision.reports.get(PLAN)?.blockers).toEqual([])
+  })
+
   test('retries: without any left, a failed node needs an operator', () => {
     const view = plan({ concurrency: 5 }, { status: { applying } })
     expect(holdsOn(decide(ready(view, {}, [aFailed(view, 'f')])), PLAN, 'f')).toEqual([
