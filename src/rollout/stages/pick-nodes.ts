@@ -29,7 +29,7 @@ import {
   requireImageOnNode,
 } from './image-pull.ts'
 import { releaseImageBlockers } from './release-images.ts'
-import { type CheckedNode, reportCandidates } from './report-candidates.ts'
+import { type CheckedCandidate, reportCandidates } from './report-candidates.ts'
 import type { Admission, Slots } from './stage.ts'
 
 /**
@@ -285,7 +285,7 @@ function claimAmong(
   if (waiting.length === 0) return { claims: [], line: [] }
   const selection = beginSelection(rollout, slots, reconcile)
   const claims: NodeView[] = []
-  const checked: CheckedNode[] = []
+  const checked: CheckedCandidate[] = []
   for (const node of waiting) {
     if (selection.pulls.left <= 0) break
     const blockers = firstBlockers(node, selection, reconcile)

@@ -8,7 +8,7 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 
 /** A candidate for a claim. It has no blockers if it is claimed, or is about to be. */
-export interface CheckedNode {
+export interface CheckedCandidate {
   readonly node: NodeView
   readonly blockers: readonly Blocker[]
   /** The queue waits for it, because it is almost ready to be claimed. */
@@ -31,7 +31,7 @@ const STEPS_BEFORE_CLAIM: ReadonlySet<Blocker['reason']> = new Set([
   'Pulling',
 ])
 
-const isStarting = ({ blockers, isAwaited }: CheckedNode): boolean =>
+const isStarting = ({ blockers, isAwaited }: CheckedCandidate): boolean =>
   isAwaited ||
   blockers.every(({ reason, endedBy }) => STEPS_BEFORE_CLAIM.has(reason) && endedBy !== 'person')
 
@@ -42,7 +42,7 @@ const isStarting = ({ blockers, isAwaited }: CheckedNode): boolean =>
 function areRetriesLiftingLimit(
   rollout: Rollout,
   retried: ReadonlySet<NodeView>,
-  checked: readonly CheckedNode[],
+  checked: readonly CheckedCandidate[],
   reconcile: Reconcile,
 ): boolean {
   const { key } = rollout
@@ -56,7 +56,7 @@ function areRetriesLiftingLimit(
 export function reportCandidates(
   rollout: Rollout,
   retried: ReadonlySet<NodeView>,
-  checked: readonly CheckedNode[],
+  checked: readonly CheckedCandidate[],
   reconcile: Reconcile,
 ): void {
   const isLimitLifting = areRetriesLiftingLimit(rollout, retried, checked, reconcile)
