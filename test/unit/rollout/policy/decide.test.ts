@@ -184,6 +184,8 @@ describe('budget.maxUnavailable', () => {
         aNode(name, index % 5 === 0 ? { ready: 'Unknown' } : {}),
       )
       const world = ready(plan(), { budget: { maxUnavailable: 1 } }, fleet)
+      // Refills the cache of pod names, which is emptied whenever earlier tests have filled it up.
+      decide(world)
       const has = jest.spyOn(Map.prototype, 'has')
       decide(world)
       const made = has.mock.calls.length
