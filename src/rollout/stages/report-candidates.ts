@@ -46,7 +46,7 @@ function areRetriesLiftingLimit(
   reconcile: Reconcile,
 ): boolean {
   const { key } = rollout
-  if (!isWithinLimitAfterRetries(rollout, retried, reconcile)) return false
+  if (retried.size === 0 || !isWithinLimitAfterRetries(rollout, retried, reconcile)) return false
   return (
     checked.some((candidate) => retried.has(candidate.node) && isStarting(candidate)) ||
     reconcile.nodesInSlots(key).some((node) => workOn(node, key) !== undefined)
