@@ -53,8 +53,13 @@ const SUPERVISED_ROLLOUT = [...ROLLOUT, 'seen own snapshot', 'seen snapshot on a
 
 const AHEAD_ROLLOUT = ['hold Complete', 'seen server prepared ahead', 'seen agent prepared ahead']
 
+interface Undisturbed {
+  readonly first: number
+  readonly expected: readonly string[]
+}
+
 /** The seeds without a crash. Adding 2 gives a second controller. */
-const UNDISTURBED = [
+export const UNDISTURBED: readonly Undisturbed[] = [
   { first: 0, expected: ROLLOUT },
   { first: 2, expected: ROLLOUT },
   { first: FIRST_SUPERVISED, expected: SUPERVISED_ROLLOUT },
@@ -76,9 +81,10 @@ export const CRASHES = [
  */
 export async function crashPoints(
   play: (scenario: Scenario) => Promise<RunResult>,
+  rollouts: readonly Undisturbed[] = UNDISTURBED,
 ): Promise<{ readonly seeds: readonly number[]; readonly wrong: readonly string[] }> {
   const seeds: number[] = []
-  for (const { first, expected } of UNDISTURBED) {
+  for (const { first, expected } of rollouts) {
     const { violations, counters } = await play(crashWorld(first))
     const wrong = [
       ...violations.map(({ message }) => message),
