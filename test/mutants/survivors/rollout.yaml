@@ -6,6 +6,11 @@
   kind: gap
   reason: No unit test has a restart without a failed node.
 
+- file: src/rollout/guards/failures.ts
+  name: "isRetryDue: always true: next !== undefined"
+  kind: equivalent
+  reason: "`undefined <= now.wall` is false too."
+
 - file: src/rollout/guards/gates.ts
   name: "checkGate: bound moved: age > pollMs + LATE_MS"
   kind: gap
