@@ -92,12 +92,14 @@ export function createAct(options: ActOptions): Act {
       delays.forget(now)
       let confirming = busy.has(CONFIRMING)
       for (const step of steps) {
-        if (busy.has(step.about) || busy.size >= MAX_CONCURRENT_STEPS || !leading()) continue
+        if (!leading()) continue
         if (step.actions.every((action) => action.is === 'event')) {
-          // Events change nothing that a decision uses, so no new reconcile is needed.
+          // Events change nothing that a decision uses, so no new reconcile is needed. They cannot
+          // wait like other steps, because no later reconcile decides them again.
           for (const action of step.actions) if (action.is === 'event') recordEvent(options, action)
           continue
         }
+        if (busy.has(step.about) || busy.size >= MAX_CONCURRENT_STEPS) continue
         const until = delays.until(step, now) ?? (step.canWait ? bursts.endsAt(now) : undefined)
         if (until !== undefined) {
           if (next === undefined || until < next) next = until

@@ -187,6 +187,33 @@ describe('drain.onTimeout', () => {
     },
   )
 
+  story(
+    'Proceed: each node gets its warning if 40 drains time out at once',
+    {
+      cluster: {
+        ...blocked,
+        agents: 40,
+        workloads: [{ name: 'web', replicas: 40, minAvailable: 40, spread: true }],
+      },
+    },
+    async (s) => {
+      await s.begin()
+      await s.apply(policy({ timeout: '2m', onTimeout: 'Proceed' }))
+      await s.apply(agents({ concurrency: 40, drain: { force: true } }))
+      await s.until(
+        'all drains have begun',
+        () => s.slots().filter((node) => s.cordoned(node)).length === 40,
+      )
+      // The next leader finds that all of them are overdue.
+      s.crash()
+      await s.wait(3 * MINUTE)
+      await s.begin()
+      await s.until('all is done', () => s.complete('agents'))
+      const onNodes = s.events('DrainIncomplete').filter(({ on }) => on.startsWith('Node/'))
+      expect(onNodes).toHaveLength(40)
+    },
+  )
+
   story('Quarantine ends when the Plan is deleted', { cluster: blocked }, async (s) => {
     await s.begin()
     await s.apply(policy({ timeout: '2m', onTimeout: 'Quarantine', maxBlockedNodes: 0 }))

@@ -6,12 +6,14 @@ import type { Confirm } from '../../../../src/controller/act/confirm-claims.ts'
 import { createLeaderCache } from '../../../../src/controller/gather/leader-cache.ts'
 import { ApiError } from '../../../../src/kube/client/api-error.ts'
 import type { Client } from '../../../../src/kube/client/client.ts'
+import type { EventDraft } from '../../../../src/kube/client/events.ts'
 import type { Action, Step } from '../../../../src/rollout/reconcile/decision.ts'
 import type {
   JobView,
   NodeView,
   PlanView,
 } from '../../../../src/rollout/reconcile/cluster-state.ts'
+import { nodeEvent } from '../../../../src/rollout/reconcile/events.ts'
 import { aJob, aNode, aPlan } from '../../../support/rollout/build.ts'
 
 interface Call {
@@ -67,6 +69,7 @@ function bench(given: {
     wroteDelete: () => undefined,
     get,
   })
+  const events: string[] = []
   const quiet = { debug() {}, info() {}, warn() {}, error() {} }
   const act = createAct({
     process: {
@@ -88,7 +91,7 @@ function bench(given: {
       pods: cache(() => undefined),
     },
     leaderCache,
-    events: { record: () => undefined },
+    events: { record: ({ reason }: EventDraft) => events.push(reason) },
     metrics: { claimWithdrawn: () => undefined, evicted: () => undefined },
     confirm: given.confirm ?? {},
     leading: given.leading ?? (() => true),
@@ -98,7 +101,7 @@ function bench(given: {
     act.start(steps, 1)
     await act.idle()
   }
-  return { act, calls, kept, leaderCache, time, perform }
+  return { act, calls, events, kept, leaderCache, time, perform }
 }
 
 const claim = (view: PlanView, applying: readonly string[], confirm: readonly string[]): Step => ({
@@ -662,16 +665,43 @@ describe('a request that the API server refuses', () => {
   })
 })
 
+const deletion = (name: string): Step => ({
+  about: name,
+  actions: [{ is: 'deletePod', pod: { namespace: 'x', name, uid: name }, graceSeconds: 0 }],
+})
+
 test('a step that can wait starts after the burst of other steps', async () => {
   const { act, calls, time, perform } = bench({})
-  const deletion = (name: string): Step => ({
-    about: name,
-    actions: [{ is: 'deletePod', pod: { namespace: 'x', name, uid: name }, graceSeconds: 0 }],
-  })
   const later = { ...deletion('later'), canWait: true }
   await perform(...Array.from({ length: 20 }, (_, index) => deletion(`pod-${index}`)), later)
   expect([calls.length, act.start([later], 2)]).toEqual([20, 4_500])
   time.mono = 4_500
   await perform(later)
   expect(calls.at(-1)?.path).toContain('later')
+})
+
+describe('a warning, which only one reconcile decides', () => {
+  const warning = (about: string): Step => ({
+    about,
+    actions: [nodeEvent(aNode('n1'), 'x/p', 'Warning', 'DrainIncomplete', 'a pod is left')],
+  })
+
+  test('is recorded while no further step can start', async () => {
+    const { calls, events, perform } = bench({})
+    const deletions = Array.from({ length: 40 }, (_, index) => deletion(`pod-${index}`))
+    await perform(...deletions, warning('proceeds n1'))
+    expect([calls.length, events]).toEqual([32, ['DrainIncomplete']])
+  })
+
+  test('is recorded while another step has the same subject', async () => {
+    const { events, perform } = bench({})
+    await perform(deletion('n1'), warning('n1'))
+    expect(events).toEqual(['DrainIncomplete'])
+  })
+
+  test('is not recorded by a replica that has lost the Lease', async () => {
+    const { events, perform } = bench({ leading: () => false })
+    await perform(warning('proceeds n1'))
+    expect(events).toEqual([])
+  })
 })
