@@ -106,7 +106,7 @@ scenario(
     await s.done()
     expect(s.nodes.map((name) => s.replaced(name))).toEqual([[NEW], [NEW]])
     expect(
-      (await s.events('UpgradeStarted')).filter(({ on }) => on === `Node/${node}`),
+      (await s.untilEvents('UpgradeStarted', 2)).filter(({ on }) => on === `Node/${node}`),
     ).toHaveLength(1)
   },
 )
@@ -121,7 +121,7 @@ scenario(
     await s.until('backed out', async () => (await s.record(node)).work?.hash !== work?.hash)
     await s.done(NEWER)
     expect(s.nodes.map((name) => s.replaced(name))).toEqual([[NEWER], [NEWER]])
-    expect((await s.events('BackedOut')).map(({ on }) => on)).toEqual([`Node/${node}`])
+    expect((await s.untilEvents('BackedOut', 1)).map(({ on }) => on)).toEqual([`Node/${node}`])
   },
 )
 
@@ -170,7 +170,7 @@ scenario(
     await s.done()
     // The running upgrade had mounted the old Secret, so this node is upgraded again.
     expect(
-      (await s.events('UpgradeStarted')).filter(({ on }) => on === `Node/${node}`),
+      (await s.untilEvents('UpgradeStarted', 3)).filter(({ on }) => on === `Node/${node}`),
     ).toHaveLength(2)
     expect(s.nodes.map((name) => s.replaced(name))).toEqual([[NEW], [NEW]])
   },

@@ -78,7 +78,7 @@ scenario(
       (await s.jobs()).some(({ status }) => (status?.failed ?? 0) > 0),
     )
     await s.done()
-    expect((await s.events('UpgradeStarted')).map(({ on }) => on).toSorted(byText)).toEqual(
+    expect((await s.untilEvents('UpgradeStarted', 2)).map(({ on }) => on).toSorted(byText)).toEqual(
       s.nodes.map((node) => `Node/${node}`),
     )
     expect(await s.events('JobFailed')).toEqual([])

@@ -115,8 +115,9 @@ scenario(
     const node = await hangInDrain(s)
     await s.kubectl('uncordon', node)
     await s.until('cordoned again', () => s.cordoned(node), 30)
-    await s.until('told', async () => (await s.events('CordonedAgain')).length > 0)
-    expect(await s.events('CordonedAgain')).toMatchObject([{ on: `Node/${node}`, type: 'Warning' }])
+    expect(await s.untilEvents('CordonedAgain', 1)).toMatchObject([
+      { on: `Node/${node}`, type: 'Warning' },
+    ])
     await freeDrain(s)
     await s.done()
   },
@@ -189,9 +190,8 @@ scenario(
     const pod = (await s.pods()).find(({ spec }) => spec?.nodeName === node)
     expect(await s.status(node)).toContain(`pod ${s.id}/${pod?.metadata?.name}, `)
     expect(await s.status(node)).toContain(`PodDisruptionBudget ${s.id}/web `)
-    await s.until('the forecast', async () => (await s.events('DrainForecast')).length > 0)
     expect(
-      (await s.events('DrainForecast')).map(({ type, message }) => [
+      (await s.untilEvents('DrainForecast', 1)).map(({ type, message }) => [
         type,
         message.includes(`${s.id}/web`),
       ]),

@@ -473,8 +473,7 @@ scenario(
         hash: await s.hash(),
       })
       // The events of all stories wait in one queue.
-      await s.until('both refusals', async () => (await s.events('NotifyFailed')).length >= 2)
-      expect(await s.events('NotifyFailed')).toContainEqual({
+      expect(await s.untilEvents('NotifyFailed', 2)).toContainEqual({
         on: `RolloutPolicy/${s.id}`,
         type: 'Warning',
         reason: 'NotifyFailed',
@@ -796,9 +795,8 @@ scenario(
     await s.apply({ drain: { force: true } })
     await s.done()
     expect(await web()).toBe(before)
-    expect((await s.events('DrainIncomplete')).map(({ message }) => message).join('\n')).toContain(
-      `${s.id}/web-`,
-    )
+    const [event] = await s.untilEvents('DrainIncomplete', 1)
+    expect(event?.message).toContain(`${s.id}/web-`)
   },
   1,
 )
@@ -833,9 +831,8 @@ scenario(
     await s.apply({ drain: { force: true } })
     await s.done()
     expect((await web())?.uid).toBe(before?.uid)
-    await s.until('an event names the pod', async () =>
-      (await s.events('DrainIncomplete')).some(({ message }) => message?.includes(`${s.id}/web-`)),
-    )
+    const [event] = await s.untilEvents('DrainIncomplete', 1)
+    expect(event?.message).toContain(`${s.id}/web-`)
     await s.kubectl('delete', 'validatingadmissionpolicybinding,validatingadmissionpolicy', name)
   },
   1,

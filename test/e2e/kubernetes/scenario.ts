@@ -89,6 +89,8 @@ export interface Scenario {
   /** Pods in the workloads' namespace. */
   pods(): Promise<readonly Pod[]>
   events(reason: string): Promise<readonly PlanEvent[]>
+  /** Waits for this many. Events have their own queue, so they can lag behind the Plan's status. */
+  untilEvents(reason: string, count: number): Promise<readonly PlanEvent[]>
   /** How many upgrade programs were started on the machine. */
   runs(node: string): number
   /** The versions that were written to the machine's disk. */
@@ -209,6 +211,13 @@ export async function createScenario(
           reason: event.reason,
           message: event.message,
         }))
+    },
+    async untilEvents(reason, count) {
+      await self.until(
+        `${count} Events say ${reason}`,
+        async () => (await self.events(reason)).length >= count,
+      )
+      return self.events(reason)
     },
     runs: (node) =>
       timeline(node, 'programStart').filter((detail) =>
