@@ -50,3 +50,22 @@ test('a second broken template does not hold the node of the only pod that works
   expect(violations).toEqual([])
   expect(exercised).toContain('finished')
 })
+
+test('a pod whose budget is deleted during a pause is replaced before it is evicted', async () => {
+  const { violations, transcript } = await playWorkloads({
+    ...GOOD_PATCH,
+    seed: 156,
+    agents: 5,
+    concurrency: 2,
+    plans: 'Agents',
+    hasApiFaults: true,
+    applications: [
+      { name: 'host-port', replicas: 3, trait: 'HostPort' },
+      { name: 'single', replicas: 1 },
+      { name: 'ask-first', replicas: 1, maxUnavailable: 0 },
+    ],
+    disturbances: [{ kind: 'pause', after: 'eviction', delayMs: 2629 }],
+  })
+  expect(violations).toEqual([])
+  expect(transcript.join('\n')).toMatch(/DrainBlocked.*ask-first.*Paused.*detach ask-first/s)
+})

@@ -260,7 +260,9 @@ const mustAllStay = (
 ): boolean => left.every((pod) => protection.held.has(pod) || isRefused(pod, since, reconcile))
 
 /** Sends the round's evictions, and returns all that the drain waits for. */
-function evictRound({ rollout, node }: Draining, round: Round, reconcile: Reconcile): Blocker[] {
+function evictRound(draining: Draining, round: Round, reconcile: Reconcile): Blocker[] {
+  const { rollout, node, since } = draining
+  const { evictable, obstacles, protection } = round
   const drain = drainOptionsOf(rollout, node)
   const reportedStuck = lastReported(rollout, node)?.endedBy === 'person'
   const terminating = round.left.filter(isTerminating)
@@ -269,10 +271,18 @@ function evictRound({ rollout, node }: Draining, round: Round, reconcile: Reconc
     .slice(0, 1)
     .map((verdict) => completionBlocker(verdict, round.completing.length, node, reconcile))
   const { blockers, inDeletedNamespace } = evictPods(
-    { pods: round.evictable, obstacles: round.obstacles, node, drain, reportedStuck },
+    {
+      pods: evictable,
+      obstacles,
+      unreplaced: protection.unreplaced,
+      since,
+      node,
+      drain,
+      reportedStuck,
+    },
     reconcile,
   )
-  waits.push(...blockers, ...round.protection.blockers)
+  waits.push(...blockers, ...protection.blockers)
   // Pods that have their own time limit for completing are not late.
   if (round.isOnlyCompleting && round.completing.every(({ untilMs }) => untilMs !== undefined))
     return waits

@@ -327,3 +327,33 @@ describe('a node waits for a place for its pods', () => {
     expect(found?.reason).toBe(waits ? 'ConcurrencyReached' : undefined)
   })
 })
+
+describe('a last pod that only its budget keeps from being replaced first', () => {
+  const web = aWorkload([a])
+  const askFirst = { ...aBudget('web'), spec: { ...aBudget('web').spec, minAvailable: '100%' } }
+  const budgetsRead = (ageMs: number) => answers('budgets', [['all', justRead([askFirst], ageMs)]])
+  const refusal = { at: NOW.mono - 62_000, sent: false, message: 'no' }
+
+  test.each([
+    ['waits for budgets that were read since the drain began', 1, []],
+    ['is evicted once such a read still shows its budget', 0, ['a1']],
+  ])('%s', (_, ageMs, evicts) => {
+    expect(drain({ web, answers: budgetsRead(ageMs) })).toMatchObject({
+      evicts,
+      blocker: { reason: 'DrainBlocked' },
+    })
+  })
+
+  test.each([
+    ['waits for budgets that were read since its retry became due', 2001, []],
+    ['is retried once such a read still shows its budget', 2000, ['a1']],
+  ])('%s', (_, ageMs, evicts) => {
+    const observed = { evictions: new Map([[a.uid, refusal]]) }
+    const given = { web, observed, answers: budgetsRead(ageMs), lastedMs: 90_000 }
+    expect(drain(given).evicts).toEqual(evicts)
+  })
+
+  test('is the only kind that waits for that', () => {
+    expect(drain({ web: aWorkload([a, b]), answers: budgetsRead(1) }).evicts).toEqual(['a1'])
+  })
+})
