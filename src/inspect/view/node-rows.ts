@@ -12,6 +12,7 @@ import { formatTime } from '../../base/clock.ts'
 import { ascending, firstIf, inOrder, lastIf } from '../../base/order.ts'
 import { isRetryDue, selectNodes } from '../../rollout/public/decisions.ts'
 import {
+  endedEntry,
   hasOutdatedLabel,
   type NodeView,
   type Phase,
@@ -48,10 +49,16 @@ export function rowsOf(
     status.latestHash !== '' &&
     node.labels[label] === status.latestHash &&
     !(rollout && hasOutdatedLabel(rollout, node))
+  // A node gets its label a moment before the status records its end.
+  const endedUpgradeOf = ({ name }: NodeView): NodeUpgrade | undefined => {
+    const upgrade = upgrades.get(name)
+    if (upgrade === undefined || upgrade.doneAt !== undefined) return upgrade
+    return rollout && endedEntry(rollout, upgrade, formatTime(reconcile.now.wall))
+  }
   const row = (node: NodeView): NodeRow => {
     const wave = waveOf.get(node.name)
     const state = isDone(node)
-      ? { phase: 'Done' as const, steps: stepsDone(plan, upgrades.get(node.name)) }
+      ? { phase: 'Done' as const, steps: stepsDone(plan, endedUpgradeOf(node)) }
       : stateOf(view, node, statuses.get(node.name), upgrades.get(node.name), reconcile)
     const wait = state.phase === 'Pending' ? waits.get(node.name) : undefined
     const about = { name: node.name, plan: metadata.name, ...(wave === undefined ? {} : { wave }) }

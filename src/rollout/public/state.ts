@@ -70,7 +70,7 @@ export type {
   WorkloadPod,
   WorkloadView,
 } from '../reconcile/workload.ts'
-export { MAX_UPGRADES } from '../status/history.ts'
+export { endedEntry, MAX_UPGRADES } from '../status/history.ts'
 export {
   type VerdictCause,
   isAwaited,

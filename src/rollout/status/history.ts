@@ -84,7 +84,11 @@ const fromField = (version: string): Pick<NodeUpgrade, 'from'> =>
   version === '' ? {} : { from: version.slice(0, MAX_VERSION_LENGTH) }
 
 /** What becomes of the open entry of a node that is no longer in flight. */
-function endedEntry(rollout: Rollout, entry: NodeUpgrade, now: string): NodeUpgrade | undefined {
+export function endedEntry(
+  rollout: Rollout,
+  entry: NodeUpgrade,
+  now: string,
+): NodeUpgrade | undefined {
   const node = rollout.selected.get(entry.node)
   if (node === undefined) return undefined
   if (isDone(rollout, node)) {

@@ -2,6 +2,7 @@
 import { describe, expect, test } from '@jest/globals'
 import type { NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { viewOf } from '../../../../src/inspect/view/build-view.ts'
+import { formatTime } from '../../../../src/base/clock.ts'
 import {
   aFailed,
   aNode,
@@ -67,6 +68,35 @@ describe('a node that two Plans select', () => {
       group?.phases.split('D').length,
     ]).toEqual([50, 50, 11])
     expect(others).toEqual([])
+  })
+})
+
+describe('a node that has its label before the status has its end', () => {
+  const ago = (seconds: number) => formatTime(NOW.wall - 1000 * seconds)
+  const stepsIf = (phase: string, times = {}) => {
+    const { status } = rolledOut('p').plan
+    const started = { claimedAt: ago(90), startedAt: ago(60), ...times }
+    const history = [{ node: 'a', version: status.latestVersion, ...started }]
+    const nodeStatuses = [{ name: 'a', phase, since: ago(10) }]
+    const plan = aPlan('p', {}, { status: { ...status, applying: ['a'], history, nodeStatuses } })
+    const node = aNode('a', { kubeletVersion: NEW, labels: doneFor([plan]) })
+    return view([plan], [node]).nodes?.[0]?.steps
+  }
+
+  test('keeps its steps, which end now', () => {
+    expect(stepsIf('Verifying')).toEqual([
+      ['Preflight', ago(90)],
+      ['Upgrading', ago(60)],
+      ['Done', ago(0)],
+    ])
+  })
+
+  test('has the recorded end once there is one', () => {
+    expect(stepsIf('Verifying', { doneAt: ago(5) })?.at(-1)).toEqual(['Done', ago(5)])
+  })
+
+  test('has no steps if it had failed, and was repaired by hand', () => {
+    expect(stepsIf('Failed')).toEqual([])
   })
 })
 
