@@ -75,6 +75,7 @@ const LIFETIMES = {
   podTerminating: 'WhileKept',
   podStuck: 'WhileKept',
   terminatingPods: 'WhileKept',
+  evictionDue: 'WhileKept',
   neverEvictable: 'WhileKept',
   drained: 'WhileKept',
 

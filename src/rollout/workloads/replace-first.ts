@@ -65,7 +65,10 @@ function budgetObstacle([budget, another]: readonly PodDisruptionBudget[]): stri
   const { desiredHealthy = 0, expectedPods = 0 } = budget.status ?? {}
   // The extra pod would let the eviction pass, but such a budget means "ask first".
   const forbids = isNone(maxUnavailable) || minAvailable === '100%'
-  if (forbids || desiredHealthy > expectedPods || syncFailure(budget) !== undefined)
+  // The status lags behind a budget that has just been relaxed.
+  const needsMorePods =
+    typeof minAvailable === 'number' && Math.min(minAvailable, desiredHealthy) > expectedPods
+  if (forbids || needsMorePods || syncFailure(budget) !== undefined)
     return 'its PodDisruptionBudget allows no disruption'
   if ((budget.metadata?.ownerReferences?.length ?? 0) > 0 && desiredHealthy >= expectedPods)
     return 'an operator manages its PodDisruptionBudget'

@@ -260,8 +260,7 @@ const mustAllStay = (
 ): boolean => left.every((pod) => protection.held.has(pod) || isRefused(pod, since, reconcile))
 
 /** Sends the round's evictions, and returns all that the drain waits for. */
-function evictRound(draining: Draining, round: Round, reconcile: Reconcile): Blocker[] {
-  const { rollout, node, since } = draining
+function evictRound({ rollout, node }: Draining, round: Round, reconcile: Reconcile): Blocker[] {
   const { evictable, obstacles, protection } = round
   const drain = drainOptionsOf(rollout, node)
   const reportedStuck = lastReported(rollout, node)?.endedBy === 'person'
@@ -270,16 +269,9 @@ function evictRound(draining: Draining, round: Round, reconcile: Reconcile): Blo
   const waits = round.completing
     .slice(0, 1)
     .map((verdict) => completionBlocker(verdict, round.completing.length, node, reconcile))
+  const protectsWorkloads = rollout.rules.workloads === 'Protect'
   const { blockers, inDeletedNamespace } = evictPods(
-    {
-      pods: evictable,
-      obstacles,
-      unreplaced: protection.unreplaced,
-      since,
-      node,
-      drain,
-      reportedStuck,
-    },
+    { pods: evictable, obstacles, protectsWorkloads, node, drain, reportedStuck },
     reconcile,
   )
   waits.push(...blockers, ...protection.blockers)

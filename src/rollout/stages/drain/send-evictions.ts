@@ -23,10 +23,7 @@ const MAX_EVICTIONS_PER_RECONCILE = 20
 interface Evictions {
   readonly pods: readonly DrainPod[]
   readonly obstacles: readonly EvictionObstacle[]
-  /** No other pod has taken their place. */
-  readonly unreplaced: ReadonlyMap<DrainPod, string>
-  /** Monotonic time at which the drain began, or continued after a pause. */
-  readonly since: number
+  readonly protectsWorkloads: boolean
   readonly node: NodeView
   readonly drain: DrainSpec
   /** The status already says that this drain needs an operator. */
@@ -73,7 +70,7 @@ export function evictPods(
       if (eviction.is === 'Refused') reconcile.wakeAt(eviction.retryAt)
       continue
     }
-    if (awaitsBudgets(pod, eviction, evictions, reconcile)) continue
+    if (evictions.protectsWorkloads && awaitsBudgets(pod, eviction, reconcile)) continue
     if (sent >= MAX_EVICTIONS_PER_RECONCILE) break
     sendEviction(pod, evictions.drain, reconcile)
     sent++
@@ -82,18 +79,13 @@ export function evictPods(
 }
 
 /**
- * A budget that refuses the eviction can also be why no replacement was started. If that budget has
- * been deleted, the eviction would pass and interrupt the workload, so each try follows a new read.
+ * Protect leaves the pace to a budget, and starts no replacement for a pod that cannot leave. If
+ * a blocking budget has been deleted, all its evictions would pass, so each try follows a new read.
  */
-function awaitsBudgets(
-  pod: DrainPod,
-  eviction: Eviction,
-  { unreplaced, since }: Evictions,
-  reconcile: Reconcile,
-): boolean {
+function awaitsBudgets(pod: DrainPod, eviction: Eviction, reconcile: Reconcile): boolean {
   const isObstructed = 'obstacle' in eviction && eviction.obstacle !== undefined
-  if (!isObstructed || !unreplaced.has(pod)) return false
-  const dueAt = eviction.is === 'Refused' ? Math.max(since, eviction.retryAt) : since
+  if (!isObstructed) return false
+  const dueAt = reconcile.timers.keepAndGetStart('evictionDue', uidOfPod(pod)).mono
   if ((reconcile.answer('budgets', 'all')?.at ?? dueAt) >= dueAt) return false
   reconcile.ask('budgets', 'all', 0)
   return true

@@ -70,7 +70,10 @@ function drain({ web, db = aWorkload([]), budgets, ...setup }: Given) {
     ]),
   })
   const evicts = actions(decision, 'evict').map(({ pod }) => pod.name)
-  return { ...rest, evicts, timers: decision.timers, blocker: report?.blockers[0] }
+  const rereadsBudgets = decision.questions.some(
+    ({ kind, maxAgeMs }) => kind === 'budgets' && maxAgeMs === 0,
+  )
+  return { ...rest, evicts, rereadsBudgets, timers: decision.timers, blocker: report?.blockers[0] }
 }
 
 describe('before the first eviction', () => {
@@ -328,32 +331,61 @@ describe('a node waits for a place for its pods', () => {
   })
 })
 
-describe('a last pod that only its budget keeps from being replaced first', () => {
-  const web = aWorkload([a])
+describe.each([
+  ['a last pod', aWorkload([a])],
+  ['one of several pods', aWorkload([a, b])],
+])('the eviction of %s that a budget blocks', (_, web) => {
   const askFirst = { ...aBudget('web'), spec: { ...aBudget('web').spec, minAvailable: '100%' } }
   const budgetsRead = (ageMs: number) => answers('budgets', [['all', justRead([askFirst], ageMs)]])
   const refusal = { at: NOW.mono - 62_000, sent: false, message: 'no' }
 
   test.each([
-    ['waits for budgets that were read since the drain began', 1, []],
-    ['is evicted once such a read still shows its budget', 0, ['a1']],
-  ])('%s', (_, ageMs, evicts) => {
-    expect(drain({ web, answers: budgetsRead(ageMs) })).toMatchObject({
+    ['waits for budgets that were read since it became due', 1, [], true],
+    ['is sent once such a read still shows the budget', 0, ['a1'], false],
+  ])('%s', (_, ageMs, evicts, rereadsBudgets) => {
+    const { timers: running } = drain({ web })
+    const begun = { wall: NOW.wall - 30_000, mono: NOW.mono - 30_000 }
+    const timers = new Map([...running].map((key) => [key, begun]))
+    expect(drain({ web, timers, answers: budgetsRead(ageMs) })).toMatchObject({
       evicts,
+      rereadsBudgets,
       blocker: { reason: 'DrainBlocked' },
     })
   })
 
   test.each([
     ['waits for budgets that were read since its retry became due', 2001, []],
-    ['is retried once such a read still shows its budget', 2000, ['a1']],
+    ['is retried once such a read still shows the budget', 2000, ['a1']],
   ])('%s', (_, ageMs, evicts) => {
     const observed = { evictions: new Map([[a.uid, refusal]]) }
-    const given = { web, observed, answers: budgetsRead(ageMs), lastedMs: 90_000 }
+    const given = { web, observed, answers: budgetsRead(ageMs), lastedMs: 2000 }
     expect(drain(given).evicts).toEqual(evicts)
   })
 
-  test('is the only kind that waits for that', () => {
-    expect(drain({ web: aWorkload([a, b]), answers: budgetsRead(1) }).evicts).toEqual(['a1'])
+  test('waits for no read under Report', () => {
+    const policy = { workloads: 'Report' }
+    expect(drain({ web, policy, answers: budgetsRead(1) }).evicts).toEqual(['a1'])
   })
 })
+
+test('an eviction that its budget allows waits for no read', () => {
+  const read = answers('budgets', [['all', justRead([aBudget('web', 1)], 1)]])
+  expect(drain({ web: aWorkload([a, b]), answers: read }).evicts).toEqual(['a1'])
+})
+
+test.each([
+  [2, ['a1']],
+  [1, []],
+  ['50%', []],
+])(
+  'a last pod with minAvailable: %s, and a status that still requires 2',
+  (minAvailable, evicts) => {
+    const { metadata, spec, status } = aBudget('web')
+    const budget = {
+      metadata: { ...metadata, generation: 2 },
+      spec: { ...spec, minAvailable },
+      status: { ...status!, desiredHealthy: 2, expectedPods: 1 },
+    }
+    expect(drain({ web: aWorkload([a]), budgets: [budget] }).evicts).toEqual(evicts)
+  },
+)
