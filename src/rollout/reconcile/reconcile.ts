@@ -105,6 +105,8 @@ export interface Reconcile extends SlotLedger {
   once<T>(key: string, work: () => T): T
 
   blockPlan(plan: PlanKey, blocker: Blocker): void
+  /** Withdraws what `blockPlan` has reported with that reason. */
+  unblockPlan(plan: PlanKey, reason: Blocker['reason']): void
   /** Reports a node's phase and blockers under a Plan. A later call replaces an earlier one. */
   node(plan: PlanKey, node: string, phase: Phase, ...blockers: Blocker[]): void
   /** What has been reported about a Plan so far. */
@@ -201,6 +203,9 @@ export function createReconcile(seen: ClusterState): Reconcile {
         ...blocker,
         since: timers.keepAndGetStart('blocker', `${plan} ${blocker.reason}`).wall,
       })
+    },
+    unblockPlan(plan, reason) {
+      report(plan).blockers = report(plan).blockers.filter((found) => found.reason !== reason)
     },
     node(plan, node, phase, ...blockers) {
       const writeErrors = writeErrorsOn(cluster, plan, node, phase)

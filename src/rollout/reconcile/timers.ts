@@ -49,6 +49,7 @@ const LIFETIMES = {
   unknownClaim: 'WhileKept',
   replacedJob: 'WhileKept',
   recovered: 'WhileKept',
+  retryWaiting: 'WhileKept',
   gateUnmet: 'WhileKept',
   gateMet: 'WhileKept',
   nodeEndGates: 'WhileKept',

@@ -4,7 +4,7 @@
  */
 import { type Blocker, blocker, hasCause } from '../../api/reasons/reasons.ts'
 import { NODE_GUARDS } from '../guards/all-guards.ts'
-import { requireFailuresWithinLimits } from '../guards/drain-timeouts.ts'
+import { failureLimitBlockers, requireFailuresWithinLimits } from '../guards/drain-timeouts.ts'
 import { isNodeRetryRequested } from '../guards/failures.ts'
 import { nodeStartBlockers } from '../guards/gates.ts'
 import { checkNode } from '../guards/guard.ts'
@@ -283,13 +283,22 @@ function claimAmong(
 ): Admission {
   const waiting = skipAlreadyDone(rollout, open, reconcile)
   if (waiting.length === 0) return { claims: [], line: [] }
+  for (const found of failureLimitBlockers(rollout, reconcile))
+    if (found !== undefined) reconcile.blockPlan(rollout.key, found)
+  const report = reconcile.report(rollout.key)
+  const reportedBefore = report.blockers.length
   const selection = beginSelection(rollout, slots, reconcile)
   const claims: NodeView[] = []
   const checked: CheckedCandidate[] = []
   for (const node of waiting) {
     if (selection.pulls.left <= 0) break
     const blockers = firstBlockers(node, selection, reconcile)
-    checked.push({ node, blockers: blockers ?? [], isAwaited: selection.awaited === node.name })
+    checked.push({
+      node,
+      blockers: blockers ?? [],
+      planBlockers: blockers?.length === 0 ? report.blockers.slice(reportedBefore) : [],
+      isAwaited: selection.awaited === node.name,
+    })
     if (blockers === undefined) {
       claims.push(node)
       occupySlot(node, selection, reconcile)

@@ -1,6 +1,5 @@
 /** Reports why the candidates of a Plan were not claimed. */
 import type { Blocker } from '../../api/reasons/reasons.ts'
-import { failureLimitBlockers } from '../guards/drain-timeouts.ts'
 import { drainTimeoutOf, isWithinLimitAfterRetries } from '../guards/failures.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { workOn } from '../reconcile/node.ts'
@@ -11,6 +10,8 @@ import type { Rollout } from '../reconcile/rollout.ts'
 export interface CheckedCandidate {
   readonly node: NodeView
   readonly blockers: readonly Blocker[]
+  /** What its checks have reported on the Plan instead. */
+  readonly planBlockers: readonly Blocker[]
   /** The queue waits for it, because it is almost ready to be claimed. */
   readonly isAwaited: boolean
 }
@@ -27,13 +28,27 @@ const STEPS_BEFORE_CLAIM: ReadonlySet<Blocker['reason']> = new Set([
   'CheckingCrds',
   'CheckingImages',
   'ConfirmingQuorum',
-  'GatePending',
   'Pulling',
 ])
 
-const isStarting = ({ blockers, isAwaited }: CheckedCandidate): boolean =>
-  isAwaited ||
-  blockers.every(({ reason, endedBy }) => STEPS_BEFORE_CLAIM.has(reason) && endedBy !== 'person')
+/** These usually end with the first response. If not, the failure itself may be their cause. */
+const BRIEF_STEPS: ReadonlySet<Blocker['reason']> = new Set(['GatePending', 'KuredLocked'])
+
+const BRIEF_MS = 10_000
+
+function isStarting(
+  { node, blockers, planBlockers, isAwaited }: CheckedCandidate,
+  { timers }: Reconcile,
+): boolean {
+  const endsByItself = ({ reason, endedBy, retryAt }: Blocker): boolean => {
+    if (endedBy === 'person') return false
+    if (!BRIEF_STEPS.has(reason)) return STEPS_BEFORE_CLAIM.has(reason)
+    // A passing gate waits for its `stableFor` until then.
+    if (retryAt !== undefined) return true
+    return !timers.keepAndCheckElapsed('retryWaiting', node.uid, BRIEF_MS)
+  }
+  return isAwaited || [...blockers, ...planBlockers].every(endsByItself)
+}
 
 /**
  * Failed nodes count towards `maxFailures` until they are claimed again. The limit keeps other
@@ -47,8 +62,10 @@ function areRetriesLiftingLimit(
 ): boolean {
   const { key } = rollout
   if (retried.size === 0 || !isWithinLimitAfterRetries(rollout, retried, reconcile)) return false
+  // Each is asked, so that their timers run at the same time.
+  const starting = checked.filter((each) => retried.has(each.node) && isStarting(each, reconcile))
   return (
-    checked.some((candidate) => retried.has(candidate.node) && isStarting(candidate)) ||
+    starting.length > 0 ||
     reconcile.nodesInSlots(key).some((node) => workOn(node, key) !== undefined)
   )
 }
@@ -62,8 +79,7 @@ export function reportCandidates(
   const isLimitLifting = areRetriesLiftingLimit(rollout, retried, checked, reconcile)
   const isReported = ({ reason }: Blocker): boolean =>
     !(isLimitLifting && reason === 'MaxFailuresExceeded')
-  for (const found of failureLimitBlockers(rollout, reconcile))
-    if (found !== undefined && isReported(found)) reconcile.blockPlan(rollout.key, found)
+  if (isLimitLifting) reconcile.unblockPlan(rollout.key, 'MaxFailuresExceeded')
   const reported = { undrained: 0, others: 0 }
   let canProgress = false
   for (const { node, blockers } of checked) {

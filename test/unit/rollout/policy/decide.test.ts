@@ -801,6 +801,20 @@ describe('failure', () => {
     expect(JSON.stringify(status).includes('MaxFailuresExceeded')).toBe(stalled === 'True')
   })
 
+  test.each([
+    ['is rejected', true, 'PodRejected'],
+    ['fails', false, 'DryRunPending'],
+  ])('maxFailures: leads the report if the dry run of a retry %s', (_, refused, reason) => {
+    const view = plan({}, { status: { applying: ['f'] } })
+    const about = `${view.key}/${hashOf(view)}/${view.plan.metadata.generation}`
+    const answer = { at: NOW.mono, is: 'Failed', refused, error: 'webhook' } as const
+    const world = ready(view, {}, [{ ...aFailed(view, 'f'), retry: '1' }])
+
+    const decision = decide({ ...world, answers: answersOf('dryRun', [[about, answer]]) })
+
+    expect(planHolds(decision, PLAN)).toEqual(['MaxFailuresExceeded', reason])
+  })
+
   test('maxFailures: a retry that waits for the slot of another does not stall the Plan', () => {
     const view = plan({ concurrency: 1 }, { status: { applying: ['f', 'g'] } })
     const nodes = [inFlight(view, 'f'), { ...aFailed(view, 'g'), retry: '1' }, aNode('a')]

@@ -1,6 +1,29 @@
 import { expect, test } from '@jest/globals'
+import { blocker } from '../../../../src/api/reasons/reasons.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
-import { aNode, aPlan, aWorld } from '../../../support/rollout/build.ts'
+import { reportCandidates } from '../../../../src/rollout/stages/report-candidates.ts'
+import { aNode, aPlan, aWorld, NOW, planHolds } from '../../../support/rollout/build.ts'
+import { inReconcile } from '../one-reconcile.ts'
+
+test.each([
+  ['GatePending', {}, 9_999, false],
+  ['GatePending', {}, 10_000, true],
+  ['GatePending', { retryAt: NOW.wall + 1000 }, 60_000, false],
+  ['GatePending', { endedBy: 'person' }, 0, true],
+  ['KuredLocked', {}, 9_999, false],
+  ['KuredLocked', {}, 10_000, true],
+  ['Pulling', {}, 60_000, false],
+  ['ControlPlaneBusy', {}, 0, true],
+] as const)('a retry with %s %j for %d ms: stopped is %s', (reason, more, lastedMs, isStopped) => {
+  const { decision } = inReconcile({ lastedMs }, (rollout, reconcile, node) => {
+    const blockers = [blocker(reason, '', more)]
+    const checked = [{ node, blockers, planBlockers: [], isAwaited: false }]
+    reconcile.blockPlan(rollout.key, blocker('MaxFailuresExceeded', ''))
+    reportCandidates(rollout, new Set([node]), checked, reconcile)
+  })
+
+  expect(planHolds(decision, aPlan('p').key)).toEqual(isStopped ? ['MaxFailuresExceeded'] : [])
+})
 
 test('of 60 nodes that wait for their image, 50 are reported by name', () => {
   const plan = aPlan('p', { concurrency: 60 })
