@@ -257,11 +257,6 @@
   kind: gap
   reason: No unit test reads the pods of a Job in another namespace to find that it succeeded.
 
-- file: src/rollout/stages/image-pull.ts
-  name: "isPodAccepted: negated: reason === found.reason"
-  kind: gap
-  reason: No unit test has a failed dry run on a Plan that already has a blocker.
-
 - file: src/rollout/stages/jobs/apply-job.ts
   name: "withAttempt: never true: attempt.claim === undefined"
   kind: gap

@@ -25,6 +25,20 @@ test.each([
   expect(planHolds(decision, aPlan('p').key)).toEqual(isStopped ? ['MaxFailuresExceeded'] : [])
 })
 
+test("another node's image pull does not hide the limit while the retry is held back", () => {
+  const { decision } = inReconcile({}, (rollout, reconcile, node) => {
+    const common = { planBlockers: [], isAwaited: false }
+    const checked = [
+      { ...common, node, blockers: [blocker('ControlPlaneBusy', '')] },
+      { ...common, node: aNode('other'), blockers: [blocker('Pulling', '')] },
+    ]
+    reconcile.blockPlan(rollout.key, blocker('MaxFailuresExceeded', ''))
+    reportCandidates(rollout, new Set([node]), checked, reconcile)
+  })
+
+  expect(planHolds(decision, aPlan('p').key)).toEqual(['MaxFailuresExceeded'])
+})
+
 test('of 60 nodes that wait for their image, 50 are reported by name', () => {
   const plan = aPlan('p', { concurrency: 60 })
   const nodes = Array.from({ length: 60 }, (_, index) => aNode(`n${index}`))
