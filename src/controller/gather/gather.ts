@@ -127,7 +127,8 @@ export function createGather(
   async function read(question: Question): Promise<Fresh<unknown>> {
     const at = clock.mono()
     try {
-      return { at, is: 'Ok', value: await readerOf(question).read(question) }
+      const value = await readerOf(question).read(question)
+      return { at, is: 'Ok', value, tookMs: clock.mono() - at }
     } catch (error) {
       log.debug('cannot read data that the rollout needs, will retry', { error })
       return {

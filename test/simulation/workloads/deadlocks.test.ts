@@ -69,3 +69,21 @@ test('a pod whose budget is deleted during a pause is replaced before it is evic
   expect(violations).toEqual([])
   expect(transcript.join('\n')).toMatch(/DrainBlocked.*ask-first.*Paused.*detach ask-first/s)
 })
+
+test('a pod whose budget is deleted right after an outage is replaced before it is evicted', async () => {
+  const { violations, transcript } = await playWorkloads({
+    ...GOOD_PATCH,
+    seed: 148,
+    agents: 3,
+    concurrency: 3,
+    plans: 'ServerAndAgents',
+    step: 'Minor',
+    applications: [
+      { name: 'single', replicas: 1 },
+      { name: 'ask-first', replicas: 1, minAvailable: '100%' },
+    ],
+    disturbances: [{ kind: 'outage', after: 'detach', delayMs: 0 }],
+  })
+  expect(violations).toEqual([])
+  expect(transcript.join('\n')).toMatch(/outage.*detach ask-first/s)
+})

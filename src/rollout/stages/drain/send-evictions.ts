@@ -7,6 +7,7 @@ import type { DrainPod } from '../../reconcile/questions.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
 import { uidOfPod } from '../../workloads/pace.ts'
 import { podName } from './filters.ts'
+import { VIEW_POLL_MS } from './list-pods.ts'
 import { endedBy, type EvictionObstacle, isLasting } from './obstacles.ts'
 
 /** kubectl waits this long after a refused eviction. */
@@ -80,13 +81,19 @@ export function evictPods(
 
 /**
  * Protect leaves the pace to a budget, and starts no replacement for a pod that cannot leave. If
- * a blocking budget has been deleted, all its evictions would pass, so each try follows a new read.
+ * that budget has been deleted, all its evictions would pass. So each follows a recent read, also
+ * after an outage, and each try that a budget blocks follows a new one.
  */
 function awaitsBudgets(pod: DrainPod, eviction: Eviction, reconcile: Reconcile): boolean {
+  const { now, timers } = reconcile
+  const read = reconcile.answer('budgets', 'all')
+  if (read?.is !== 'Ok') return false
   const isObstructed = 'obstacle' in eviction && eviction.obstacle !== undefined
-  if (!isObstructed) return false
-  const dueAt = reconcile.timers.keepAndGetStart('evictionDue', uidOfPod(pod)).mono
-  if ((reconcile.answer('budgets', 'all')?.at ?? dueAt) >= dueAt) return false
+  const predatesTry =
+    isObstructed && read.at < timers.keepAndGetStart('evictionDue', uidOfPod(pod)).mono
+  // From the end of the read, or slow reads would all be too old.
+  const ageMs = now.mono - read.at - (read.tookMs ?? 0)
+  if (!predatesTry && ageMs <= VIEW_POLL_MS) return false
   reconcile.ask('budgets', 'all', 0)
   return true
 }

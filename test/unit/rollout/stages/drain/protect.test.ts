@@ -368,6 +368,26 @@ describe.each([
   })
 })
 
+describe.each([
+  ['blocks', 0],
+  ['allows', 1],
+])('an eviction that its budget %s', (_, allowed) => {
+  const web = aWorkload([a, b])
+  const read = (ageMs: number, tookMs: number) =>
+    answers('budgets', [['all', { ...justRead([aBudget('web', allowed)], ageMs), tookMs }]])
+
+  test.each([
+    ['follows a response that is two seconds old', 2000, 0, ['a1']],
+    ['does not follow an older one, as after an outage', 2001, 0, []],
+    ['follows a slow read that has just ended', 9000, 8000, ['a1']],
+  ])('%s', (_, ageMs, tookMs, evicts) => {
+    expect(drain({ web, answers: read(ageMs, tookMs), lastedMs: 10_000 })).toMatchObject({
+      evicts,
+      rereadsBudgets: evicts.length === 0,
+    })
+  })
+})
+
 test('an eviction that its budget allows waits for no read', () => {
   const read = answers('budgets', [['all', justRead([aBudget('web', 1)], 1)]])
   expect(drain({ web: aWorkload([a, b]), answers: read }).evicts).toEqual(['a1'])
