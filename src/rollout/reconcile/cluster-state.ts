@@ -274,11 +274,13 @@ export interface WriteError {
 }
 
 /** An answer that was fetched on request; `at` is monotonic. */
-export type Fresh<T> = {
-  readonly at: number
-} & /** The read began at `at`, and ended `tookMs` later. An estimate takes no time. */
-(
-  | { readonly is: 'Ok'; readonly value: T; readonly tookMs?: number }
+export type Fresh<T> = { readonly at: number } & (
+  | {
+      readonly is: 'Ok'
+      readonly value: T
+      /** From `at` until the read ended. An estimate takes no time. */
+      readonly tookMs?: number
+    }
   /**
    * `refused` is set when the server refused the request (4xx) and would refuse it again. Otherwise
    * there was no usable answer.

@@ -6,6 +6,7 @@ import { type Blocker, blocker } from '../../../api/reasons/reasons.ts'
 import type { Work } from '../../../api/state/record.ts'
 import { formatTime } from '../../../base/clock.ts'
 import { plural, upToFive } from '../../../base/text.ts'
+import type { PodDisruptionBudget } from '../../../kube/objects/types.ts'
 import type { NodeView } from '../../reconcile/cluster-state.ts'
 import { upToThree } from '../../reconcile/events.ts'
 import type { DrainPod } from '../../reconcile/questions.ts'
@@ -90,6 +91,7 @@ interface Round {
   /** No other pod is next in order. */
   readonly isOnlyCompleting: boolean
   readonly obstacles: readonly EvictionObstacle[]
+  readonly pacingBudgets: readonly PodDisruptionBudget[]
   readonly protection: Protection
   readonly budgetsUnread: string | undefined
 }
@@ -217,6 +219,7 @@ function prepareRound(
     completing: next.filter((verdict) => verdict.is === 'complete'),
     isOnlyCompleting: next.every((verdict) => verdict.is === 'complete'),
     obstacles: obstacles.map((obstacle) => withoutReplacement(obstacle, protection)),
+    pacingBudgets: rollout.rules.workloads === 'Protect' && !bypassesBudgets ? budgets : [],
     protection,
     budgetsUnread,
   }
@@ -261,7 +264,7 @@ const mustAllStay = (
 
 /** Sends the round's evictions, and returns all that the drain waits for. */
 function evictRound({ rollout, node }: Draining, round: Round, reconcile: Reconcile): Blocker[] {
-  const { evictable, obstacles, protection } = round
+  const { evictable, obstacles, pacingBudgets, protection } = round
   const drain = drainOptionsOf(rollout, node)
   const reportedStuck = lastReported(rollout, node)?.endedBy === 'person'
   const terminating = round.left.filter(isTerminating)
@@ -269,9 +272,8 @@ function evictRound({ rollout, node }: Draining, round: Round, reconcile: Reconc
   const waits = round.completing
     .slice(0, 1)
     .map((verdict) => completionBlocker(verdict, round.completing.length, node, reconcile))
-  const protectsWorkloads = rollout.rules.workloads === 'Protect'
   const { blockers, inDeletedNamespace } = evictPods(
-    { pods: evictable, obstacles, protectsWorkloads, node, drain, reportedStuck },
+    { pods: evictable, obstacles, pacingBudgets, node, drain, reportedStuck },
     reconcile,
   )
   waits.push(...blockers, ...protection.blockers)

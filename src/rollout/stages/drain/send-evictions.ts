@@ -1,6 +1,8 @@
 /** Sends evictions, retries those that were refused, and says why they were. */
 import type { DrainSpec } from '../../../api/plan/plan.ts'
 import { type Blocker, blocker } from '../../../api/reasons/reasons.ts'
+import { budgetsFor } from '../../../kube/objects/pod-disruption-budget.ts'
+import type { PodDisruptionBudget } from '../../../kube/objects/types.ts'
 import { evictionGraceSeconds } from '../../../suc/drain.ts'
 import type { EvictionAnswer, NodeView } from '../../reconcile/cluster-state.ts'
 import type { DrainPod } from '../../reconcile/questions.ts'
@@ -24,7 +26,8 @@ const MAX_EVICTIONS_PER_RECONCILE = 20
 interface Evictions {
   readonly pods: readonly DrainPod[]
   readonly obstacles: readonly EvictionObstacle[]
-  readonly protectsWorkloads: boolean
+  /** Those that `workloads: Protect` relies on. */
+  readonly pacingBudgets: readonly PodDisruptionBudget[]
   readonly node: NodeView
   readonly drain: DrainSpec
   /** The status already says that this drain needs an operator. */
@@ -71,7 +74,7 @@ export function evictPods(
       if (eviction.is === 'Refused') reconcile.wakeAt(eviction.retryAt)
       continue
     }
-    if (evictions.protectsWorkloads && awaitsBudgets(pod, eviction, reconcile)) continue
+    if (awaitsBudgets(pod, eviction, evictions, reconcile)) continue
     if (sent >= MAX_EVICTIONS_PER_RECONCILE) break
     sendEviction(pod, evictions.drain, reconcile)
     sent++
@@ -84,16 +87,21 @@ export function evictPods(
  * that budget has been deleted, all its evictions would pass. So each follows a recent read, also
  * after an outage, and each try that a budget blocks follows a new one.
  */
-function awaitsBudgets(pod: DrainPod, eviction: Eviction, reconcile: Reconcile): boolean {
+function awaitsBudgets(
+  pod: DrainPod,
+  eviction: Eviction,
+  { pacingBudgets }: Evictions,
+  reconcile: Reconcile,
+): boolean {
   const { now, timers } = reconcile
   const read = reconcile.answer('budgets', 'all')
-  if (read?.is !== 'Ok') return false
+  if (read?.is !== 'Ok' || budgetsFor(pod, pacingBudgets).length === 0) return false
   const isObstructed = 'obstacle' in eviction && eviction.obstacle !== undefined
   const predatesTry =
     isObstructed && read.at < timers.keepAndGetStart('evictionDue', uidOfPod(pod)).mono
-  // From the end of the read, or slow reads would all be too old.
-  const ageMs = now.mono - read.at - (read.tookMs ?? 0)
-  if (!predatesTry && ageMs <= VIEW_POLL_MS) return false
+  // A read counts until the next should have ended, so that slow reads do not slow the drain.
+  const isRecent = now.mono - read.at <= VIEW_POLL_MS + 2 * (read.tookMs ?? 0)
+  if (isRecent && !predatesTry) return false
   reconcile.ask('budgets', 'all', 0)
   return true
 }

@@ -8,6 +8,7 @@ import type { PlanState } from '../../../../src/api/state/plan-state.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import type {
   ClusterState,
+  Fresh,
   Moment,
   NodeView,
   PlanView,
@@ -87,7 +88,7 @@ export function watch({
     const plans = given.plans.map((view) =>
       view.key === plan ? written(view, planState, status) : view,
     )
-    const answers = new Map([
+    const answers = new Map<string, Fresh<unknown>>([
       ...given.answers,
       ...[...seen].map(([key, answer]) => [key, { ...answer, at: now.mono }] as const),
     ])

@@ -377,15 +377,25 @@ describe.each([
     answers('budgets', [['all', { ...justRead([aBudget('web', allowed)], ageMs), tookMs }]])
 
   test.each([
-    ['follows a response that is two seconds old', 2000, 0, ['a1']],
+    ['follows a read that is two seconds old', 2000, 0, ['a1']],
     ['does not follow an older one, as after an outage', 2001, 0, []],
-    ['follows a slow read that has just ended', 9000, 8000, ['a1']],
+    ['follows a slow read until the next is late', 10_000, 4000, ['a1']],
+    ['does not follow a slow read after that', 10_001, 4000, []],
   ])('%s', (_, ageMs, tookMs, evicts) => {
-    expect(drain({ web, answers: read(ageMs, tookMs), lastedMs: 10_000 })).toMatchObject({
+    expect(drain({ web, answers: read(ageMs, tookMs), lastedMs: 11_000 })).toMatchObject({
       evicts,
       rereadsBudgets: evicts.length === 0,
     })
   })
+})
+
+test.each([
+  ['has no budget', aBudget('other', 1), {}],
+  ['is deleted, not evicted', aBudget('web', 1), { disableEviction: true }],
+])('a pod that %s does not wait for a late read', (_, budget, options) => {
+  const read = answers('budgets', [['all', justRead([budget], 5000)]])
+  const given = { web: aWorkload([a, b]), plan: aPlan('p', { drain: options }), answers: read }
+  expect(drain(given).rereadsBudgets).toBe(false)
 })
 
 test('an eviction that its budget allows waits for no read', () => {
