@@ -40,8 +40,8 @@ export default {
   // By default Jest leaves one core idle, which is half of the capacity when there are two.
   maxWorkers: '100%',
   // In ESM mode a worker keeps about 20 MB per test file (jest#14605); restart workers before that
-  // matters.
-  workerIdleMemoryLimit: '512MB',
+  // matters. A new worker has to load and optimize the source again, so `npm test` should need none.
+  workerIdleMemoryLimit: '1GB',
   // For `test.concurrent` within one file.
   maxConcurrency: 20,
   // The second reporter checks that the tests named in the complaints.yaml beside it have run.
