@@ -10,6 +10,10 @@ const controller: ControllerUnderTest = (process, env, signal) =>
   runController(process, parseSettings(env, []).settings, signal)
 const play = (scenario: Scenario) => runScenario(scenario, { controller })
 
+/** `npm test` plays each kind of rollout once. */
+const ROLLOUTS = sampleInQuickTests([...UNDISTURBED.entries()], ([index]) =>
+  [1, 2, 4].includes(index),
+)
 const WITH_CRASH = sampleInQuickTests(UNDISTURBED, (_, index) => index === 1)
 
 /**
@@ -32,7 +36,7 @@ function crashOf(index: number, seeds: readonly number[]): number {
 }
 
 // The time limit applies to each hook and test, so each plays only one rollout.
-for (const [index, rollout] of UNDISTURBED.entries())
+for (const [index, rollout] of ROLLOUTS)
   describe(`the rollout of seed ${rollout.first}`, () => {
     let points: Awaited<ReturnType<typeof crashPoints>>
     beforeAll(async () => {
