@@ -101,8 +101,9 @@ const health = z.looseObject({
   state: z.string(),
   since: stamp,
   message: z.string().optional(),
-  /** Identifies the last time that it became degraded, and counts those times. */
+  /** Identifies the last time that it became degraded. */
   degradedAt: z.number().optional(),
+  /** Counts those times for this target, so it is absent while all damage predates the target. */
   episodes: z.number().optional(),
   /** What does not stop the rollout: it predates the target, or drover.io/retry accepted it. */
   excused: z.array(z.string()).optional(),

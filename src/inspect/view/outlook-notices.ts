@@ -124,12 +124,13 @@ function aboutHealth(
 ): Statement[] {
   const { status } = plan
   // The Plan may have taken a newer release that it has not started.
-  const watched = planState.is === 'Ok' ? planState.value?.health?.target : undefined
-  const release = withPlus(watched ?? status.latestVersion)
+  const watch = planState.is === 'Ok' ? planState.value?.health : undefined
+  const release = withPlus(watch?.target ?? status.latestVersion)
   const found: Statement[] = []
   const { state, since = '', message = '', qualifiesAt } = health ?? {}
   if (state === 'Degraded') {
-    const text = `the cluster is degraded with ${release}`
+    const predatesRelease = watch?.state === 'Degraded' && watch.episodes === undefined
+    const text = `the cluster is ${predatesRelease ? 'still degraded' : `degraded with ${release}`}`
     found.push({
       topic: 'Degraded',
       key: message,

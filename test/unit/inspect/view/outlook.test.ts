@@ -198,6 +198,23 @@ test('a degraded cluster comes first, also when the Plans are complete', () => {
   ])
 })
 
+test('a rollback is not blamed for the damage that it is to repair', () => {
+  const textWith = (episodes: number | undefined) => {
+    const health = {
+      target: NEW,
+      state: 'Degraded',
+      since: 0,
+      activeAt: 0,
+      retrySeen: '',
+      episodes,
+    }
+    const state = { is: 'Ok', value: { v: 1, health } } as const
+    return view({ ...complete('a', degraded('x')), state }).say[0].text
+  }
+  expect(textWith(undefined)).toBe('The cluster is still degraded')
+  expect(textWith(1)).toBe(`The cluster is degraded with ${NEW}`)
+})
+
 test('a degraded cluster does not hide what a rollout waits for, and is not said twice', () => {
   const blocked = (reason: string, endedBy: string) =>
     view(
