@@ -40,7 +40,7 @@ export default {
   // By default Jest leaves one core idle, which is half of the capacity when there are two.
   maxWorkers: '100%',
   // In ESM mode a worker keeps about 20 MB per test file (jest#14605); restart workers before that
-  // matters. A new worker has to load and optimize the source again, so `npm test` should need none.
+  // matters. The limit is high, because a new worker has to load and optimize the source again.
   workerIdleMemoryLimit: '1GB',
   // For `test.concurrent` within one file.
   maxConcurrency: 20,

@@ -8,9 +8,11 @@
  *   code. Every release has etcd 3.6.7, under its own image tag.
  * - RKE2 has helm-controller v0.17.7, the script of klipper-helm v0.13.3 with Helm 4.1 but without
  *   its plugins, and published charts. The charts and their images' tags change in the newest
- *   release. The programs are always flannel 0.28.0 and CoreDNS 1.8.4.
+ *   release. The programs are always flannel 0.28.0 and CoreDNS 1.8.4. In place of flannel's CNI
+ *   plugin, a script passes the subnet to the bridge plugin.
  * - The charts have `failurePolicy: retry` and `forceConflicts`, as since rancher/rke2@6b633030e.
- *   Under `reinstall`, a chart whose update is rejected is installed again, so rke2-charts fails.
+ *   Under `reinstall`, rke2-charts fails: the rollout does not stop for the rejected update. By
+ *   klipper-helm's source, the chart is then installed again.
  * - That CoreDNS is not Ready for its `lameduck` time when it reloads, which v1.9.4 fixed
  *   (coredns/coredns#5472). DNS queries then fail during its own rolling update, so the charts of
  *   two releases need the same Corefile. Those of v1.34.5 and v1.34.6 differ.
