@@ -29,7 +29,7 @@ import {
   requireImageOnNode,
 } from './image-pull.ts'
 import { releaseImageBlockers } from './release-images.ts'
-import { type CheckedCandidate, reportCandidates } from './report-candidates.ts'
+import { beginCandidateReport } from './report-candidates.ts'
 import type { Admission, Slots } from './stage.ts'
 
 /**
@@ -289,11 +289,11 @@ function claimAmong(
   const reportedBefore = report.blockers.length
   const selection = beginSelection(rollout, slots, reconcile)
   const claims: NodeView[] = []
-  const checked: CheckedCandidate[] = []
+  const candidates = beginCandidateReport(rollout, selection.again, reconcile)
   for (const node of waiting) {
     if (selection.pulls.left <= 0) break
     const blockers = firstBlockers(node, selection, reconcile)
-    checked.push({
+    candidates.add({
       node,
       blockers: blockers ?? [],
       planBlockers: blockers?.length === 0 ? report.blockers.slice(reportedBefore) : [],
@@ -304,7 +304,7 @@ function claimAmong(
       occupySlot(node, selection, reconcile)
     }
   }
-  reportCandidates(rollout, selection.again, checked, reconcile)
+  candidates.finish()
   return { claims, line: waiting.filter((node) => !claims.includes(node)) }
 }
 

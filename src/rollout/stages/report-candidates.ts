@@ -61,7 +61,7 @@ function areRetriesLiftingLimit(
   reconcile: Reconcile,
 ): boolean {
   const { key } = rollout
-  if (retried.size === 0 || !isWithinLimitAfterRetries(rollout, retried, reconcile)) return false
+  if (!isWithinLimitAfterRetries(rollout, retried, reconcile)) return false
   // Each is asked, so that their timers run at the same time.
   const starting = checked.filter((each) => retried.has(each.node) && isStarting(each, reconcile))
   return (
@@ -70,20 +70,39 @@ function areRetriesLiftingLimit(
   )
 }
 
-export function reportCandidates(
+export interface CandidateReport {
+  readonly add: (candidate: CheckedCandidate) => void
+  readonly finish: () => void
+}
+
+export function beginCandidateReport(
   rollout: Rollout,
   retried: ReadonlySet<NodeView>,
-  checked: readonly CheckedCandidate[],
   reconcile: Reconcile,
-): void {
-  const isLimitLifting = areRetriesLiftingLimit(rollout, retried, checked, reconcile)
-  const isReported = ({ reason }: Blocker): boolean =>
-    !(isLimitLifting && reason === 'MaxFailuresExceeded')
-  if (isLimitLifting) reconcile.unblockPlan(rollout.key, 'MaxFailuresExceeded')
+): CandidateReport {
+  const report = createReporter(rollout, reconcile)
+  // Keeping the blockers of thousands of nodes until the end would double a reconcile's time.
+  if (retried.size === 0) return { add: report, finish: () => undefined }
+  const checked: CheckedCandidate[] = []
+  return {
+    add: (candidate) => void checked.push(candidate),
+    finish() {
+      if (!areRetriesLiftingLimit(rollout, retried, checked, reconcile))
+        return checked.forEach(report)
+      reconcile.unblockPlan(rollout.key, 'MaxFailuresExceeded')
+      checked.filter(hasOtherBlockerThanLimit).forEach(report)
+    },
+  }
+}
+
+const hasOtherBlockerThanLimit = ({ blockers }: CheckedCandidate): boolean =>
+  blockers.some(({ reason }) => reason !== 'MaxFailuresExceeded')
+
+function createReporter(rollout: Rollout, reconcile: Reconcile): CandidateReport['add'] {
   const reported = { undrained: 0, others: 0 }
   let canProgress = false
-  for (const { node, blockers } of checked) {
-    if (!blockers.some(isReported)) continue
+  return ({ node, blockers }) => {
+    if (blockers.length === 0) return
     for (const { retryAt } of blockers) if (retryAt !== undefined) reconcile.wakeAtWall(retryAt)
     // A Plan counts as stalled when all reported nodes need manual action.
     const isFirstToProgress = !canProgress && !blockers.some(({ endedBy }) => endedBy === 'person')

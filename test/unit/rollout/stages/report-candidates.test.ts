@@ -1,9 +1,15 @@
 import { expect, test } from '@jest/globals'
 import { blocker } from '../../../../src/api/reasons/reasons.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
-import { reportCandidates } from '../../../../src/rollout/stages/report-candidates.ts'
+import { beginCandidateReport } from '../../../../src/rollout/stages/report-candidates.ts'
 import { aNode, aPlan, aWorld, NOW, planHolds } from '../../../support/rollout/build.ts'
 import { inReconcile } from '../one-reconcile.ts'
+
+function reportCandidates(rollout, retried, checked, reconcile) {
+  const report = beginCandidateReport(rollout, retried, reconcile)
+  checked.forEach(report.add)
+  report.finish()
+}
 
 test.each([
   ['GatePending', {}, 9_999, false],
@@ -46,4 +52,15 @@ test('of 60 nodes that wait for their image, 50 are reported by name', () => {
   const reported = decide(aWorld({ plans: [plan], nodes })).reports.get(plan.key)?.nodes
 
   expect(reported?.size).toBe(50)
+})
+
+test('without retries, a candidate is reported before the next is checked', () => {
+  inReconcile({}, (rollout, reconcile, node) => {
+    const blockers = [blocker('ControlPlaneBusy', '')]
+    const report = beginCandidateReport(rollout, new Set(), reconcile)
+
+    report.add({ node, blockers, planBlockers: [], isAwaited: false })
+
+    expect([...reconcile.report(rollout.key).nodes.keys()]).toEqual([node.name])
+  })
 })
