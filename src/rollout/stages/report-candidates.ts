@@ -2,7 +2,7 @@
 import type { Blocker } from '../../api/reasons/reasons.ts'
 import { drainTimeoutOf, isWithinLimitAfterRetries } from '../guards/failures.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
-import { workOn } from '../reconcile/node.ts'
+import { claimKey, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 
@@ -60,13 +60,21 @@ function areRetriesLiftingLimit(
   checked: readonly CheckedCandidate[],
   reconcile: Reconcile,
 ): boolean {
-  const { key } = rollout
   if (!isWithinLimitAfterRetries(rollout, retried, reconcile)) return false
   // Each is asked, so that their timers run at the same time.
   const starting = checked.filter((each) => retried.has(each.node) && isStarting(each, reconcile))
+  const isInProgress = (node: NodeView): boolean =>
+    workOn(node, rollout.key) !== undefined || isBeingRecorded(rollout, node, reconcile)
+  return starting.length > 0 || reconcile.nodesInSlots(rollout.key).some(isInProgress)
+}
+
+/** A retry is no longer a candidate then, but the node's record still shows only the failure. */
+function isBeingRecorded(rollout: Rollout, node: NodeView, reconcile: Reconcile): boolean {
+  const claim = claimKey(rollout, node)
   return (
-    starting.length > 0 ||
-    reconcile.nodesInSlots(key).some((node) => workOn(node, key) !== undefined)
+    reconcile.isFailed(node, rollout.key) &&
+    reconcile.cluster.confirmed.has(claim) &&
+    !reconcile.blockedClaims.has(claim)
   )
 }
 
@@ -75,11 +83,16 @@ export interface CandidateReport {
   readonly finish: () => void
 }
 
+/** @param again the candidates that already occupy a slot */
 export function beginCandidateReport(
   rollout: Rollout,
-  retried: ReadonlySet<NodeView>,
+  again: ReadonlySet<NodeView>,
   reconcile: Reconcile,
 ): CandidateReport {
+  const claimed = reconcile
+    .nodesInSlots(rollout.key)
+    .filter((node) => isBeingRecorded(rollout, node, reconcile))
+  const retried = new Set([...again, ...claimed])
   const report = createReporter(rollout, reconcile)
   // Keeping the blockers of thousands of nodes until the end would double a reconcile's time.
   if (retried.size === 0) return { add: report, finish: () => undefined }

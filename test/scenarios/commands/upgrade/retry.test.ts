@@ -27,3 +27,24 @@ test.each([
 
   expect(await upgrade()).toMatchObject({ code })
 })
+
+test('the Plan does not stall again between the claim of a retry and its record', async () => {
+  const cluster = await supervisedCluster({ cluster: { servers: 1, agents: 3 } })
+  const agents = [...cluster.sandbox.machines.values()].filter(({ spec }) => spec.role === 'agent')
+  await cluster.apply(rolloutPolicy({ failure: { retries: 0 } }))
+  for (const { trouble } of agents) trouble.payload = { refusal: 'Busy' }
+  expect(await cluster.run(`--to ${NEW} --yes`)).toMatchObject({ code: 3 })
+  for (const { trouble } of agents) trouble.payload = {}
+  const before = cluster.sandbox.history.length
+
+  await patchPlans(cluster, { metadata: { annotations: { 'drover.io/retry': '1' } } }, [
+    'agent-plan',
+  ])
+  expect(await cluster.wait(() => cluster.complete('agent-plan'))).toBe(true)
+
+  const stalled = cluster.sandbox.history
+    .slice(before)
+    .filter(({ ref, after }) => ref.resource === 'plans' && ref.name === 'agent-plan' && after)
+    .map(({ after }) => after.status.conditions.find(({ type }) => type === 'Stalled').status)
+  expect(stalled.filter((status, i) => status !== stalled[i - 1])).toEqual(['True', 'False'])
+})
