@@ -45,6 +45,7 @@ test('the Plan does not stall again between the claim of a retry and its record'
   const stalled = cluster.sandbox.history
     .slice(before)
     .filter(({ ref, after }) => ref.resource === 'plans' && ref.name === 'agent-plan' && after)
-    .map(({ after }) => after.status.conditions.find(({ type }) => type === 'Stalled').status)
+    .map(({ after }) => (after as ReturnType<typeof cluster.plan>)?.status?.conditions)
+    .map((conditions) => conditions?.find(({ type }) => type === 'Stalled')?.status)
   expect(stalled.filter((status, i) => status !== stalled[i - 1])).toEqual(['True', 'False'])
 })

@@ -5,12 +5,6 @@ import { beginCandidateReport } from '../../../../src/rollout/stages/report-cand
 import { aNode, aPlan, aWorld, NOW, planHolds } from '../../../support/rollout/build.ts'
 import { inReconcile } from '../one-reconcile.ts'
 
-function reportCandidates(rollout, retried, checked, reconcile) {
-  const report = beginCandidateReport(rollout, retried, reconcile)
-  checked.forEach(report.add)
-  report.finish()
-}
-
 test.each([
   ['GatePending', {}, 9_999, false],
   ['GatePending', {}, 10_000, true],
@@ -23,9 +17,10 @@ test.each([
 ] as const)('a retry with %s %j for %d ms: stopped is %s', (reason, more, lastedMs, isStopped) => {
   const { decision } = inReconcile({ lastedMs }, (rollout, reconcile, node) => {
     const blockers = [blocker(reason, '', more)]
-    const checked = [{ node, blockers, planBlockers: [], isAwaited: false }]
     reconcile.blockPlan(rollout.key, blocker('MaxFailuresExceeded', ''))
-    reportCandidates(rollout, new Set([node]), checked, reconcile)
+    const report = beginCandidateReport(rollout, new Set([node]), reconcile)
+    report.add({ node, blockers, planBlockers: [], isAwaited: false })
+    report.finish()
   })
 
   expect(planHolds(decision, aPlan('p').key)).toEqual(isStopped ? ['MaxFailuresExceeded'] : [])
@@ -39,7 +34,9 @@ test("another node's image pull does not hide the limit while the retry is held 
       { ...common, node: aNode('other'), blockers: [blocker('Pulling', '')] },
     ]
     reconcile.blockPlan(rollout.key, blocker('MaxFailuresExceeded', ''))
-    reportCandidates(rollout, new Set([node]), checked, reconcile)
+    const report = beginCandidateReport(rollout, new Set([node]), reconcile)
+    checked.forEach(report.add)
+    report.finish()
   })
 
   expect(planHolds(decision, aPlan('p').key)).toEqual(['MaxFailuresExceeded'])
