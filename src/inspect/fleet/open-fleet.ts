@@ -1,5 +1,5 @@
 /** Turns `--context` with several names or a pattern, or a folder of kubeconfigs, into a fleet. */
-import { getHeapStatistics } from 'node:v8'
+import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import pLimit from 'p-limit'
 import { systemClock } from '../../base/clock.ts'
 import type { Settings } from '../../base/settings.ts'
@@ -21,6 +21,9 @@ import type { Fleet, Member } from './members.ts'
 
 /** Each connection may run a credential plugin. */
 const CONNECTING = 16
+
+/** Requests to this many clusters leave more garbage in V8's old space than there is live data. */
+const LARGE_FLEET = 200
 
 export interface OpenFleet extends Fleet {
   readonly settings: Settings
@@ -45,6 +48,8 @@ export function openFleet(line: CommandLine<FleetFlag>, signal: AbortSignal): Op
   const limit = pLimit(CONNECTING)
   const sessions = new Map<string, Session>()
   const contexts = isCurrentContext ? [] : selectedContexts(line, paths)
+  // Otherwise V8 decides by the machine's speed, and lets the heap grow up to fourfold.
+  if (contexts.length > LARGE_FLEET) setFlagsFromString('--heap-growing-percent=30')
   const lines = new Map(contexts.map((known) => [known.name, lineFor(line, known, paths)]))
   const lineOf = (name: string): CommandLine<FleetFlag> => lines.get(name) ?? line
   const open = async (name: string): Promise<Session> => {
