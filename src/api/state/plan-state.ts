@@ -103,7 +103,7 @@ const health = z.looseObject({
   message: z.string().optional(),
   /** Identifies the last time that it became degraded. */
   degradedAt: z.number().optional(),
-  /** Counts those times for this target, so it is absent while all damage predates the target. */
+  /** Counts those times for this target. */
   episodes: z.number().optional(),
   /** What does not stop the rollout: it predates the target, or drover.io/retry accepted it. */
   excused: z.array(z.string()).optional(),
@@ -136,6 +136,13 @@ export type HeldPod = Readonly<z.infer<typeof heldPod>>
 export type SupervisionNote = Readonly<z.infer<typeof supervisionNote>>
 export type HealthRecord = Readonly<z.infer<typeof healthRecord>>
 export type HealthState = Readonly<z.infer<typeof health>>
+
+/** A watch takes over the verdict of the one before, which says nothing about the new target. */
+export const hasTargetDoneDamage = ({ episodes }: HealthState): boolean => episodes !== undefined
+
+export const isDegradedByTarget = (watch: HealthState): boolean =>
+  watch.state === 'Degraded' && hasTargetDoneDamage(watch)
+
 export type Sighting = Readonly<z.infer<typeof sighting>>
 export type Track = Readonly<z.infer<typeof track>>
 export type ChannelState = Readonly<z.infer<typeof channel>>

@@ -8,6 +8,7 @@ import {
   parseCore,
   toReleaseForm,
 } from '../../api/releases/version.ts'
+import { isDegradedByTarget } from '../../api/state/plan-state.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import { isComplete, type PlanView } from '../../rollout/public/state.ts'
 import type { Plans } from './members.ts'
@@ -92,7 +93,7 @@ function troubleIn(view: PlanView): readonly string[] {
   const { health } = (view.state.is === 'Ok' && view.state.value) || {}
   // The ring may have served these while this cluster was unreachable.
   const failing = [
-    ...(health?.state === 'Degraded' ? [health.target] : []),
+    ...(health !== undefined && isDegradedByTarget(health) ? [health.target] : []),
     ...((nodeCounts?.failed ?? 0) > 0 ? [latestVersion] : []),
   ].map(toReleaseForm)
   return [

@@ -2,6 +2,7 @@
 import type { ComponentHealth } from '../../api/plan/status.ts'
 import { SUPERVISED } from '../../api/policy/supervision.ts'
 import { undoAdvice } from '../../api/reasons/advice.ts'
+import { hasTargetDoneDamage } from '../../api/state/plan-state.ts'
 import { canUndo } from '../../api/state/rollback-request.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { shellCommand } from '../../base/shell.ts'
@@ -129,7 +130,8 @@ function aboutHealth(
   const found: Statement[] = []
   const { state, since = '', message = '', qualifiesAt } = health ?? {}
   if (state === 'Degraded') {
-    const predatesRelease = watch?.state === 'Degraded' && watch.episodes === undefined
+    // The watch may be healthy already, because it is written before the status.
+    const predatesRelease = watch !== undefined && !hasTargetDoneDamage(watch)
     const text = `the cluster is ${predatesRelease ? 'still degraded' : `degraded with ${release}`}`
     found.push({
       topic: 'Degraded',

@@ -1,5 +1,5 @@
 /** What the cluster's health means for one Plan: Healthy, Degraded or Unknown, and what it accepts. */
-import type { HealthState } from '../../api/state/plan-state.ts'
+import { hasTargetDoneDamage, type HealthState } from '../../api/state/plan-state.ts'
 import { isNewRetry, lastRetry } from '../../api/state/retry.ts'
 import { upToFive } from '../../base/text.ts'
 import { componentsSummary, type HealthResult } from './cluster-health.ts'
@@ -90,7 +90,7 @@ export function advanceWatch(
   const { episodes = 0, problems = [] } = before
   // A release that breaks something else in a degraded cluster is news too.
   const hasSpread = components.some((other) => other.is === 'Down' && !problems.includes(other.id))
-  const isNews = before.state !== 'Degraded' || (episodes === 0 && hasSpread)
+  const isNews = before.state !== 'Degraded' || (!hasTargetDoneDamage(before) && hasSpread)
   if (state !== 'Degraded' || !isNews) return next
   const earlier = now - before.since < RELAPSE_MS ? episodes : 0
   return { ...next, degradedAt: now, episodes: earlier + 1 }

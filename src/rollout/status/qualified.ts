@@ -2,7 +2,7 @@
 import type { QualifiedVersion } from '../../api/plan/status.ts'
 import { isBlocked } from '../../api/policy/release.ts'
 import { toReleaseForm } from '../../api/releases/version.ts'
-import type { HealthState, PlanState } from '../../api/state/plan-state.ts'
+import { type HealthState, isDegradedByTarget, type PlanState } from '../../api/state/plan-state.ts'
 import { formatTime } from '../../base/clock.ts'
 import { nextRevocation, type RevocationFacts } from '../health/states.ts'
 import { kubernetesPlansOf } from '../health/watch.ts'
@@ -49,10 +49,11 @@ export function withdrawnToStore(rollout: Rollout): PlanState['withdrawn'] {
 export function withRevocations(
   qualified: PlanState['qualified'],
   rollout: Rollout,
-  { target, state }: HealthState,
+  watch: HealthState,
   isConfirmed: boolean,
   reconcile: Reconcile,
 ): PlanState['qualified'] {
+  const { target } = watch
   // What the servers' Plan breaks with a newer version also shows in the agents' Plan.
   const isOvertaken =
     rollout.kubernetesUpgrade &&
@@ -66,7 +67,7 @@ export function withRevocations(
     revoked: nextRevocation(entry.revoked, {
       rejection: rejectionOf(rollout, entry.version),
       target: compared(entry.version),
-      isDegraded: state === 'Degraded',
+      isDegraded: isDegradedByTarget(watch),
       isConfirmed,
     }),
   }))

@@ -199,10 +199,10 @@ test('a degraded cluster comes first, also when the Plans are complete', () => {
 })
 
 test('a rollback is not blamed for the damage that it is to repair', () => {
-  const textWith = (episodes: number | undefined) => {
+  const textWith = (episodes: number | undefined, watched = 'Degraded') => {
     const health = {
       target: NEW,
-      state: 'Degraded',
+      state: watched,
       since: 0,
       activeAt: 0,
       retrySeen: '',
@@ -212,6 +212,7 @@ test('a rollback is not blamed for the damage that it is to repair', () => {
     return view({ ...complete('a', degraded('x')), state }).say[0].text
   }
   expect(textWith(undefined)).toBe('The cluster is still degraded')
+  expect(textWith(undefined, 'Healthy')).toBe('The cluster is still degraded')
   expect(textWith(1)).toBe(`The cluster is degraded with ${NEW}`)
 })
 
