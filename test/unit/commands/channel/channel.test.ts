@@ -34,6 +34,7 @@ const degraded = (version: string) => ({
   health: {
     target: `v1.${version}-rke2r1`,
     state: 'Degraded',
+    episodes: 1,
     activeAt: 0,
     since: 0,
     retrySeen: '',
