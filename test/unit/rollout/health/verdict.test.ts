@@ -104,3 +104,13 @@ test('a qualified version is revoked only while the cluster is degraded', () => 
   )
   expect(marks).toEqual([[undefined], ['ClusterDegraded'], [undefined]])
 })
+
+test('damage from before the target revokes it only once something else is Down', () => {
+  const qualified = [{ version: WATCH.target, healthySince: NOW.wall, qualifiedAt: NOW.wall }]
+  const revokedWith = (...faults: ReturnType<typeof fault>[]) =>
+    play({ minutes: 14, health: DEGRADED, qualified, faults: () => faults }).status.qualified?.map(
+      ({ revoked }) => revoked,
+    )
+  expect(revokedWith(fault())).toEqual([undefined])
+  expect(revokedWith(fault(), fault({ name: 'ingress' }))).toEqual(['ClusterDegraded'])
+})
