@@ -97,10 +97,11 @@ function podWith(spec: PodSpec, { image, bundle, pullSecrets }: Runtime): PodSpe
   const pod = { ...spec, ...(pullSecrets.length === 0 ? {} : { imagePullSecrets }) }
   if (bundle === undefined)
     return { ...pod, containers: pod.containers.map((container) => ({ ...container, image })) }
+  // The channel has its own flags. The base image has Node.js in another folder than Drover's image.
   const containers = pod.containers.map((container) => ({
     ...container,
     image,
-    command: [...CONTROLLER_COMMAND],
+    command: ['node', ...(container.command ?? CONTROLLER_COMMAND).slice(1)],
     env: [...(container.env ?? []), ...CONTROLLER_ENV],
   }))
   return withBundle({ ...pod, containers }, bundle, UNPACK_RESOURCES)

@@ -13,6 +13,7 @@ import { proposeRemoval } from '../../../../src/commands/uninstall/remove.ts'
 import { PARTS } from '../../../../src/commands/install/shipped.ts'
 import type { Controller } from '../../../../src/commands/install/controllers.ts'
 import type { Deployment } from '../../../../src/kube/objects/types.ts'
+import { channelNodeFlags } from '../../../support/fleet/channel-process.ts'
 import { manifestsOf } from '../../../support/manifests/objects.ts'
 import { settings } from '../../../support/rollout/build.ts'
 import { exported, find, requestOf, shipped, surveyOf } from './kit.ts'
@@ -77,6 +78,17 @@ test('an update keeps the mirror, the pull secret and the parts', () => {
     containers: [{ image: `m.test:5000/${shipped.baseImage}` }],
   })
   expect(JSON.stringify(podIn(objects).affinity)).not.toContain('control-plane')
+})
+
+test('with a bundle, the channel keeps its own flags for Node.js', () => {
+  const objects = exported('--with channel')
+
+  expect(podIn(objects, 'drover-channel').containers[0]?.command).toEqual([
+    'node',
+    ...channelNodeFlags(),
+    '/drover/dist/main.js',
+  ])
+  expect(podIn(objects).containers[0]?.command).toContain('--no-opt')
 })
 
 test('an update does not turn on the protection of workloads', () => {
