@@ -140,9 +140,6 @@ export type HealthState = Readonly<z.infer<typeof health>>
 /** A watch takes over the verdict of the one before, which says nothing about the new target. */
 export const hasTargetDoneDamage = ({ episodes }: HealthState): boolean => episodes !== undefined
 
-export const isDegradedByTarget = (watch: HealthState): boolean =>
-  watch.state === 'Degraded' && hasTargetDoneDamage(watch)
-
 export type Sighting = Readonly<z.infer<typeof sighting>>
 export type Track = Readonly<z.infer<typeof track>>
 export type ChannelState = Readonly<z.infer<typeof channel>>

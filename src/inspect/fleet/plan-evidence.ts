@@ -8,9 +8,9 @@ import {
   parseCore,
   toReleaseForm,
 } from '../../api/releases/version.ts'
-import { isDegradedByTarget } from '../../api/state/plan-state.ts'
+import type { HealthState } from '../../api/state/plan-state.ts'
 import { cachedByObject } from '../../base/cached.ts'
-import { isComplete, type PlanView } from '../../rollout/public/state.ts'
+import { isComplete, isDegradedByTarget, type PlanView } from '../../rollout/public/state.ts'
 import type { Plans } from './members.ts'
 
 export const isOlder = (version: string, than: string | undefined): boolean =>
@@ -50,6 +50,7 @@ export const ringEvidenceOf = cachedByObject(({ plans }: Plans): RingEvidence =>
   )
   const byPlan = voters.map(({ plan }) => new Set(qualifiedBy(plan)))
   const known = checked(byPlan.flatMap((versions) => [...versions]))
+  const watches = voters.flatMap((view) => watchIn(view) ?? [])
   const blocked = checked(voters.flatMap(blockedBy))
   const blocksKnown = (entry: string): boolean =>
     known.some((version) => isBlocked({ block: [entry] }, version))
@@ -57,7 +58,7 @@ export const ringEvidenceOf = cachedByObject(({ plans }: Plans): RingEvidence =>
     qualified: new Set(known.filter((version) => byPlan.every((own) => own.has(version)))),
     known,
     withdrawn: checked([
-      ...voters.flatMap(troubleIn),
+      ...voters.flatMap((view) => troubleIn(view, watches)),
       ...blocked.filter(blocksKnown),
       ...newestFirst(blocked),
     ]),
@@ -87,13 +88,16 @@ function lackOf(voters: readonly PlanView[]): RingEvidence['lacks'] {
   return voters.some(({ plan }) => qualifiedBy(plan).length === 0) ? 'Soak' : undefined
 }
 
-function troubleIn(view: PlanView): readonly string[] {
+const watchIn = ({ state }: PlanView): HealthState | undefined =>
+  state.is === 'Ok' ? state.value?.health : undefined
+
+function troubleIn(view: PlanView, watches: readonly HealthState[]): readonly string[] {
   if (view.plan === undefined) return []
   const { qualified = [], latestVersion, nodeCounts } = view.plan.status
-  const { health } = (view.state.is === 'Ok' && view.state.value) || {}
+  const health = watchIn(view)
   // The ring may have served these while this cluster was unreachable.
   const failing = [
-    ...(health !== undefined && isDegradedByTarget(health) ? [health.target] : []),
+    ...(health !== undefined && isDegradedByTarget(health, watches) ? [health.target] : []),
     ...((nodeCounts?.failed ?? 0) > 0 ? [latestVersion] : []),
   ].map(toReleaseForm)
   return [

@@ -146,7 +146,7 @@ export interface RevocationFacts {
   readonly rejection: 'ReleaseWithdrawn' | 'ReleaseBlocked' | undefined
   /** What the cluster has begun to install last, compared with the qualified version. */
   readonly target: 'Older' | 'Same' | 'Newer'
-  /** Damage from before the target does not count. */
+  /** The damage that a rollback is to repair does not count. */
   readonly isDegraded: boolean
   /** The cluster is healthy and settled, and the version has passed the Plan's soak, if any. */
   readonly isConfirmed: boolean

@@ -1,4 +1,5 @@
 /** What commands may know about nodes, Plans and their recorded rollouts. */
+export { isDegradedByTarget } from '../health/blame.ts'
 export { boundedText, isCurrentServer } from '../history/before.ts'
 export {
   type ClusterRollout,

@@ -2,10 +2,11 @@
 import type { QualifiedVersion } from '../../api/plan/status.ts'
 import { isBlocked } from '../../api/policy/release.ts'
 import { toReleaseForm } from '../../api/releases/version.ts'
-import { type HealthState, isDegradedByTarget, type PlanState } from '../../api/state/plan-state.ts'
+import type { HealthState, PlanState } from '../../api/state/plan-state.ts'
 import { formatTime } from '../../base/clock.ts'
+import { isDegradedByTarget } from '../health/blame.ts'
 import { nextRevocation, type RevocationFacts } from '../health/states.ts'
-import { kubernetesPlansOf } from '../health/watch.ts'
+import { addOnWatchersOf, kubernetesPlansOf } from '../health/watch.ts'
 import { isLower } from '../plans/sightings.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { findRelease, isWithdrawn, type Rollout } from '../reconcile/rollout.ts'
@@ -62,12 +63,15 @@ export function withRevocations(
     if (isLower(target, version)) return 'Older'
     return version === target && !isOvertaken ? 'Same' : 'Newer'
   }
+  const others = addOnWatchersOf(reconcile)
+    .filter((other) => other.rollout.key !== rollout.key)
+    .map((other) => other.watch)
   return qualified?.map((entry) => ({
     ...entry,
     revoked: nextRevocation(entry.revoked, {
       rejection: rejectionOf(rollout, entry.version),
       target: compared(entry.version),
-      isDegraded: isDegradedByTarget(watch),
+      isDegraded: isDegradedByTarget(watch, others),
       isConfirmed,
     }),
   }))

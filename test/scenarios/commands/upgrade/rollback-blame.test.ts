@@ -6,7 +6,7 @@ import { NEW, OLD } from '../../../support/controller/harness.ts'
 import { rolloutPolicy } from '../../../support/policy.ts'
 import { MINUTE } from '../../../support/time.ts'
 import type { Cluster } from './harness.ts'
-import { BOTH, stored, supervisedCluster, upgraded } from './rollback-kit.ts'
+import { BOTH, patchPlans, stored, supervisedCluster, upgraded } from './rollback-kit.ts'
 
 const NEXT = 'v1.33.5+rke2r1'
 
@@ -44,4 +44,21 @@ test.each([
   expect({ code, withdrawn }).toEqual({ code: 0, withdrawn: [bad] })
   expect(texts).toContain('is still degraded')
   expect(texts).not.toContain(`is degraded with ${good}`)
+})
+
+test('a Plan that never began the bad release does not withdraw the restored one', async () => {
+  const cluster = await supervisedCluster()
+  cluster.sandbox.releases.set(NEXT, 'chart')
+  await cluster.apply(rolloutPolicy({ release: { soak: '5m' }, health: { onDegraded: 'Report' } }))
+  await upgraded(cluster)
+  await cluster.wait(() => false, 10 * MINUTE)
+  const paused = { metadata: { annotations: { 'drover.io/paused': 'true' } } }
+  await patchPlans(cluster, paused, ['agent-plan'])
+  await patchPlans(cluster, { spec: { version: NEXT } })
+  await cluster.wait(
+    () => BOTH.every((name) => stored(cluster, name).status.health?.state === 'Degraded'),
+    40 * MINUTE,
+  )
+
+  expect(await blamedInRollback(cluster)).toMatchObject({ code: 0, withdrawn: [NEXT] })
 })

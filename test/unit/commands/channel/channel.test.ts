@@ -30,7 +30,7 @@ async function ring(clusters: Record<string, Served>, tolerate = 0) {
   return { channel, ask, settle, requests, before }
 }
 
-const degraded = (version: string) => ({
+const degraded = (version: string, changes = {}) => ({
   health: {
     target: `v1.${version}-rke2r1`,
     state: 'Degraded',
@@ -38,8 +38,12 @@ const degraded = (version: string) => ({
     activeAt: 0,
     since: 0,
     retrySeen: '',
+    ...changes,
   },
 })
+
+const stillDegraded = (version: string, from: string) =>
+  degraded(version, { episodes: undefined, from: `v1.${from}+rke2r1` })
 
 test.each<[string, Record<string, Served>, string]>([
   ['the newest version that all have qualified', { a: on('33.4', '33.5'), b: on('33.4') }, '33.4'],
@@ -81,6 +85,16 @@ test.each<[string, Record<string, Served>, string]>([
     'a newer release that breaks',
     { a: trying('33.5', { state: degraded('33.5') }) },
     '33.4 not 33.5',
+  ],
+  [
+    'a newer release that leaves the cluster degraded',
+    { a: trying('33.6', { state: stillDegraded('33.6', '33.5') }) },
+    '33.4 not 33.6',
+  ],
+  [
+    'a rollback that has not repaired the cluster yet',
+    { a: trying('33.5', { state: stillDegraded('33.5', '33.6') }) },
+    '33.4',
   ],
   [
     'a newer release that fails',

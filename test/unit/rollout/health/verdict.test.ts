@@ -1,4 +1,6 @@
 import { expect, test } from '@jest/globals'
+import { excusesFor } from '../../../../src/rollout/health/excuses.ts'
+import { MAX_LISTED } from '../../../../src/rollout/health/record.ts'
 import type { Unread } from '../../../../src/rollout/reconcile/add-ons.ts'
 import { aNode, NOW } from '../../../support/rollout/build.ts'
 import { MINUTE } from '../../../support/time.ts'
@@ -105,12 +107,35 @@ test('a qualified version is revoked only while the cluster is degraded', () => 
   expect(marks).toEqual([[undefined], ['ClusterDegraded'], [undefined]])
 })
 
-test('damage from before the target revokes it only once something else is Down', () => {
+test('an upgrade that leaves the cluster degraded revokes its version', () => {
   const qualified = [{ version: WATCH.target, healthySince: NOW.wall, qualifiedAt: NOW.wall }]
-  const revokedWith = (...faults: ReturnType<typeof fault>[]) =>
-    play({ minutes: 14, health: DEGRADED, qualified, faults: () => faults }).status.qualified?.map(
-      ({ revoked }) => revoked,
-    )
-  expect(revokedWith(fault())).toEqual([undefined])
-  expect(revokedWith(fault(), fault({ name: 'ingress' }))).toEqual(['ClusterDegraded'])
+  const { status } = play({ minutes: 1, health: DEGRADED, qualified, faults: () => [fault()] })
+  expect(status.qualified?.map(({ revoked }) => revoked)).toEqual(['ClusterDegraded'])
+})
+
+const MANY = Array.from({ length: MAX_LISTED + 1 }, (_, index) => `app-${index}`)
+
+test.each([
+  ['one that was Down', ['dns'], ['dns'], [], undefined],
+  ['one that was still settling', ['dns'], [], [], undefined],
+  ['one that was Down and one that was settling', ['dns', 'ingress'], ['dns'], [], undefined],
+  ['more than the state lists', MANY, MANY.slice(0, MAX_LISTED), [], undefined],
+  ['one that was Down and a new one', ['dns'], ['dns'], ['ingress'], 'ClusterDegraded'],
+  ['one that was settling and a new one', ['dns'], [], ['ingress'], 'ClusterDegraded'],
+])('faults in a rollback, and the restored version: %s', (_, earlier, down, later, revoked) => {
+  const idOf = (name: string) => `Deployment/${name}`
+  const health = {
+    ...WATCH,
+    ...(down.length > 0 && { state: 'Degraded', problems: down.map(idOf) }),
+    baseline: {},
+    from: 'v1.99.0+rke2r1',
+    excused: excusesFor(earlier.map(idOf)),
+  }
+  const qualified = [{ version: WATCH.target, healthySince: NOW.wall, qualifiedAt: NOW.wall }]
+  const faults = () => [...earlier, ...later].map((name) => fault({ name }))
+
+  const { status } = play({ minutes: 14, health, qualified, faults })
+
+  expect(status.health?.state).toBe('Degraded')
+  expect(status.qualified?.map((entry) => entry.revoked)).toEqual([revoked])
 })
