@@ -88,8 +88,8 @@ function lackOf(voters: readonly PlanView[]): RingEvidence['lacks'] {
   return voters.some(({ plan }) => qualifiedBy(plan).length === 0) ? 'Soak' : undefined
 }
 
-const watchIn = ({ state }: PlanView): HealthState | undefined =>
-  state.is === 'Ok' ? state.value?.health : undefined
+const watchIn = (view: PlanView): HealthState | undefined =>
+  view.plan !== undefined && view.state.is === 'Ok' ? view.state.value?.health : undefined
 
 function troubleIn(view: PlanView, watches: readonly HealthState[]): readonly string[] {
   if (view.plan === undefined) return []
