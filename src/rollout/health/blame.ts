@@ -1,11 +1,13 @@
 /** Whether a degraded cluster counts against the version that a Plan's watch leads to. */
+import { compareVersionTexts } from '../../api/releases/version.ts'
 import { hasTargetDoneDamage, type HealthState } from '../../api/state/plan-state.ts'
-import { isLower } from '../plans/sightings.ts'
 import { excusedIn } from './excuses.ts'
 
-const isUpgrade = ({ from = '', target }: HealthState): boolean => isLower(from, target)
+const isUpgrade = ({ from = '', target }: HealthState): boolean =>
+  compareVersionTexts(from, target) === -1
 
-const isRollback = ({ from = '', target }: HealthState): boolean => isLower(target, from)
+const isRollback = ({ from = '', target }: HealthState): boolean =>
+  compareVersionTexts(from, target) === 1
 
 /** Returns true when the rollback began with all of the damage. */
 function isRepairing(rollback: HealthState, { problems = [] }: HealthState): boolean {
