@@ -8,7 +8,7 @@ import {
   parseCore,
   toReleaseForm,
 } from '../../api/releases/version.ts'
-import type { HealthState } from '../../api/state/plan-state.ts'
+import type { PlanState } from '../../api/state/plan-state.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import { isComplete, isDegradedByTarget, type PlanView } from '../../rollout/public/state.ts'
 import type { Plans } from './members.ts'
@@ -50,7 +50,7 @@ export const ringEvidenceOf = cachedByObject(({ plans }: Plans): RingEvidence =>
   )
   const byPlan = voters.map(({ plan }) => new Set(qualifiedBy(plan)))
   const known = checked(byPlan.flatMap((versions) => [...versions]))
-  const watches = voters.flatMap((view) => watchIn(view) ?? [])
+  const states = voters.flatMap((view) => stateOf(view) ?? [])
   const blocked = checked(voters.flatMap(blockedBy))
   const blocksKnown = (entry: string): boolean =>
     known.some((version) => isBlocked({ block: [entry] }, version))
@@ -58,7 +58,7 @@ export const ringEvidenceOf = cachedByObject(({ plans }: Plans): RingEvidence =>
     qualified: new Set(known.filter((version) => byPlan.every((own) => own.has(version)))),
     known,
     withdrawn: checked([
-      ...voters.flatMap((view) => troubleIn(view, watches)),
+      ...voters.flatMap((view) => troubleIn(view, states)),
       ...blocked.filter(blocksKnown),
       ...newestFirst(blocked),
     ]),
@@ -88,16 +88,16 @@ function lackOf(voters: readonly PlanView[]): RingEvidence['lacks'] {
   return voters.some(({ plan }) => qualifiedBy(plan).length === 0) ? 'Soak' : undefined
 }
 
-const watchIn = (view: PlanView): HealthState | undefined =>
-  view.plan !== undefined && view.state.is === 'Ok' ? view.state.value?.health : undefined
+const stateOf = (view: PlanView): PlanState | undefined =>
+  view.plan !== undefined && view.state.is === 'Ok' ? view.state.value : undefined
 
-function troubleIn(view: PlanView, watches: readonly HealthState[]): readonly string[] {
+function troubleIn(view: PlanView, states: readonly PlanState[]): readonly string[] {
   if (view.plan === undefined) return []
   const { qualified = [], latestVersion, nodeCounts } = view.plan.status
-  const health = watchIn(view)
+  const { health } = stateOf(view) ?? {}
   // The ring may have served these while this cluster was unreachable.
   const failing = [
-    ...(health !== undefined && isDegradedByTarget(health, watches) ? [health.target] : []),
+    ...(health !== undefined && isDegradedByTarget(health, states) ? [health.target] : []),
     ...((nodeCounts?.failed ?? 0) > 0 ? [latestVersion] : []),
   ].map(toReleaseForm)
   return [
@@ -107,8 +107,7 @@ function troubleIn(view: PlanView, watches: readonly HealthState[]): readonly st
 }
 
 function blockedBy(view: PlanView): readonly string[] {
-  const { blocked = [] } =
-    (view.plan !== undefined && view.state.is === 'Ok' && view.state.value) || {}
+  const { blocked = [] } = stateOf(view) ?? {}
   return blocked.map((version) => toReleaseForm(version.replace(/^v?/, 'v')))
 }
 

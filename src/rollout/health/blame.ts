@@ -1,32 +1,35 @@
 /** Whether a degraded cluster counts against the version that a Plan's watch leads to. */
-import { compareVersionTexts } from '../../api/releases/version.ts'
-import { hasTargetDoneDamage, type HealthState } from '../../api/state/plan-state.ts'
+import { compareVersionTexts, toReleaseForm } from '../../api/releases/version.ts'
+import {
+  hasTargetDoneDamage,
+  type HealthState,
+  type PlanState,
+} from '../../api/state/plan-state.ts'
+import { parseRollbackRequest } from '../../api/state/rollback-request.ts'
 import { excusedIn } from './excuses.ts'
 
 const isUpgrade = ({ from = '', target }: HealthState): boolean =>
   compareVersionTexts(from, target) === -1
 
-const isRollback = ({ from = '', target }: HealthState): boolean =>
-  compareVersionTexts(from, target) === 1
-
-/** Returns true when the rollback began with all of the damage. */
-function isRepairing(rollback: HealthState, { problems = [] }: HealthState): boolean {
-  if (rollback.state === 'Degraded' && !hasTargetDoneDamage(rollback)) return true
+/** Returns true when the Plan has rolled back to the watch's target, and began with all the damage. */
+function isRepairing(
+  { health, rollback }: PlanState,
+  { target, problems = [] }: HealthState,
+): boolean {
+  if (health?.target !== target) return false
+  if (parseRollbackRequest(rollback?.value ?? '')?.to.text !== toReleaseForm(target)) return false
+  if (health.state === 'Degraded' && !hasTargetDoneDamage(health)) return true
   // What was still settling then has become an episode since.
-  return problems.length > 0 && problems.every(excusedIn(rollback.excused))
+  return problems.length > 0 && problems.every(excusedIn(health.excused))
 }
 
 /**
  * An upgrade fails while the cluster is degraded, even by earlier damage. A rollback does not.
  *
- * @param others the other Plans' watches. A Plan that never left the version sees the damage of the
- *   Plans that did.
+ * @param plans the states of all Kubernetes Plans. One that never left the version sees the damage
+ *   of those that did.
  */
-export function isDegradedByTarget(watch: HealthState, others: readonly HealthState[]): boolean {
-  if (watch.state !== 'Degraded') return false
-  const rollbacks = [watch, ...others].filter(
-    (one) => one.target === watch.target && isRollback(one),
-  )
-  if (rollbacks.some((rollback) => isRepairing(rollback, watch))) return false
+export function isDegradedByTarget(watch: HealthState, plans: readonly PlanState[]): boolean {
+  if (watch.state !== 'Degraded' || plans.some((plan) => isRepairing(plan, watch))) return false
   return hasTargetDoneDamage(watch) || isUpgrade(watch)
 }

@@ -63,15 +63,13 @@ export function withRevocations(
     if (isLower(target, version)) return 'Older'
     return version === target && !isOvertaken ? 'Same' : 'Newer'
   }
-  const others = addOnWatchersOf(reconcile)
-    .filter((other) => other.rollout.key !== rollout.key)
-    .map((other) => other.watch)
+  const plans = addOnWatchersOf(reconcile).map((watcher) => watcher.rollout.state)
   return qualified?.map((entry) => ({
     ...entry,
     revoked: nextRevocation(entry.revoked, {
       rejection: rejectionOf(rollout, entry.version),
       target: compared(entry.version),
-      isDegraded: isDegradedByTarget(watch, others),
+      isDegraded: isDegradedByTarget(watch, plans),
       isConfirmed,
     }),
   }))

@@ -128,13 +128,14 @@ test.each([
     ...WATCH,
     ...(down.length > 0 && { state: 'Degraded', problems: down.map(idOf) }),
     baseline: {},
-    from: 'v1.99.0+rke2r1',
+    from: undefined,
     excused: excusesFor(earlier.map(idOf)),
   }
   const qualified = [{ version: WATCH.target, healthySince: NOW.wall, qualifiedAt: NOW.wall }]
   const faults = () => [...earlier, ...later].map((name) => fault({ name }))
+  const annotations = { 'drover.io/rollback': `v1.99.0+rke2r1>${WATCH.target}` }
 
-  const { status } = play({ minutes: 14, health, qualified, faults })
+  const { status } = play({ minutes: 14, health, qualified, faults, annotations })
 
   expect(status.health?.state).toBe('Degraded')
   expect(status.qualified?.map((entry) => entry.revoked)).toEqual([revoked])
