@@ -37,11 +37,6 @@
   scenario: test/scenarios/commands/upgrade/rollback-history.test.ts
   test: becomes a rollback if that Job puts the old release back
 
-- file: src/inspect/fleet/plan-evidence.ts
-  name: "troubleIn: always true: view.state.is === 'Ok'"
-  kind: equivalent
-  reason: An unreadable state has no value. The check narrows the type.
-
 - file: src/commands/view/fleet-pages.ts
   name: "fleetSite: left out: attempt.unlink()"
   kind: gap
