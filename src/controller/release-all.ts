@@ -32,12 +32,13 @@ import type { Client } from '../kube/client/client.ts'
 import type { Pod } from '../kube/objects/types.ts'
 import type { JobView, NodeView } from '../rollout/reconcile/cluster-state.ts'
 import { cordonIsOurs, recordOf, slotName } from '../rollout/reconcile/node.ts'
+import { hasPodSucceeded } from '../rollout/stages/jobs/payload-result.ts'
 import { workloadText } from '../rollout/workloads/identity.ts'
 import { safeName } from '../suc/names.ts'
 import { isOnlyWorkingPod, sendReattach } from './detached-pods.ts'
 import { workloadPod } from './gather/workload-pod.ts'
 import { releaseKuredLock } from './release-kured-lock.ts'
-import { jobView, nodeView, planView } from './watch/views.ts'
+import { jobView, nodeView, planView, podView } from './watch/views.ts'
 
 /**
  * Attempts for each object, because a heartbeat, for example, may change it between the read and
@@ -94,10 +95,11 @@ export async function releaseAllNodes(
     )
   }
   const { items: jobs } = await client.list(`/apis/batch/v1/namespaces/${namespace}/jobs`)
+  const succeeded = await jobsWithSucceededPod(client, options)
   for (const raw of jobs) {
     const path = `/apis/batch/v1/namespaces/${namespace}/jobs/${jobView(raw)?.name}`
     await retryOnConflict(report, `Job ${jobView(raw)?.name}`, raw, path, client, (now) =>
-      cleanUpJob(client, jobView(now), path, options, report),
+      cleanUpJob(client, jobView(now), path, succeeded, options, report),
     )
   }
   const { items: plans } = await client.list(plansPath(namespace)).catch((error: unknown) => {
@@ -296,6 +298,19 @@ async function releaseNode(
   done.push(`node ${node.name}: ${uncordon ? 'uncordoned and ' : ''}released`)
 }
 
+/** Their UIDs. A node is done when its pod has succeeded, which the Job's status shows later. */
+async function jobsWithSucceededPod(
+  client: Client,
+  { namespace, name }: ReleaseAllOptions,
+): Promise<ReadonlySet<string>> {
+  const { items } = await client.list(`/api/v1/namespaces/${namespace}/pods`, {
+    query: { labelSelector: `${LABEL_CONTROLLER}=${name}` },
+  })
+  const pods = items.flatMap((raw) => podView(raw) ?? [])
+  const succeeded = pods.filter((pod) => hasPodSucceeded(pod) && !pod.deleting)
+  return new Set(succeeded.flatMap(({ jobUID }) => jobUID ?? []))
+}
+
 /**
  * Deletes Drover's Jobs, except running upgrade Jobs. With `keepFailures`, it deletes only prepare
  * Jobs and Jobs that have not started.
@@ -304,11 +319,12 @@ async function cleanUpJob(
   client: Client,
   job: JobView | undefined,
   path: string,
+  succeeded: ReadonlySet<string>,
   { keepFailures, keepEndedJobs = keepFailures }: ReleaseAllOptions,
   { done, keptNodes }: Report,
 ): Promise<void> {
   if (job?.attempt === undefined || job.deleting) return
-  const ended = job.complete || job.failed !== undefined
+  const ended = job.complete || job.failed !== undefined || succeeded.has(job.uid)
   if (keepEndedJobs && ended) return
   const idle = ended || job.parallelism === 0 || (!keepFailures && job.suspend && job.active === 0)
   if (!idle && job.labels[LABEL_ROLE] !== 'prepare') return

@@ -15,11 +15,13 @@ type Answer = (path: string, call: string) => JsonObject | number
 function serverOf(
   {
     kured,
+    ownPods = [],
     ...lists
   }: {
     nodes?: JsonObject[]
     jobs?: JsonObject[]
     plans?: JsonObject[]
+    ownPods?: JsonObject[]
     kured?: () => JsonObject | number
   },
   answer: Answer,
@@ -37,8 +39,9 @@ function serverOf(
     })
   }
   const client = {
-    list: async (path: string, { query }: { query?: { fieldSelector?: string } } = {}) => {
-      const [, name] = query?.fieldSelector?.split('=') ?? []
+    list: async (path: string, { query }: { query?: Record<string, string> } = {}) => {
+      if (query?.['labelSelector'] === 'upgrade.cattle.io/controller=c') return { items: ownPods }
+      const [, name] = query?.['fieldSelector']?.split('=') ?? []
       return {
         items:
           name === undefined
@@ -186,6 +189,24 @@ test('paused apply Jobs and prepare Jobs are deleted, and ended ones unless fail
   expect(all.calls).toEqual(['PATCH a', 'DELETE paused', 'DELETE prepare', 'DELETE ended'])
   expect(options[1]).toMatchObject({ uid: 'uid-paused', resourceVersion: '5' })
   expect(done).toEqual(['node a: released', 'Job paused: deleted', 'Job prepare: deleted'])
+})
+
+test('a Job whose pod has succeeded has ended, even before its status says so', async () => {
+  const podOf = (name: string, phase: string): JsonObject => ({
+    metadata: {
+      name: `${name}-x`,
+      uid: `uid-${name}-x`,
+      ownerReferences: [{ kind: 'Job', controller: true, uid: `uid-${name}` }],
+    },
+    status: { phase },
+  })
+  const phases = { done: 'Succeeded', running: 'Running', retrying: 'Failed' }
+  const jobs = Object.keys(phases).map((name) => job(name, name, 1))
+  const ownPods = Object.entries(phases).map(([name, phase]) => podOf(name, phase))
+  const { run } = serverOf({ jobs, ownPods }, () => ({}))
+
+  expect((await run(false, { keepFailures: false })).done).toEqual(['Job done: deleted'])
+  expect((await run(false, { keepFailures: true })).done).toEqual([])
 })
 
 test('the suspended Job of a failed node is deleted only if failures are removed, and not while it has pods', async () => {
